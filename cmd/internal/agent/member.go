@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
@@ -35,6 +37,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/watch"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -71,6 +74,7 @@ type member struct {
 	notifier  *notify.Sender
 	telemetry *telemetry.Telemetry
 	executor  *executor.Client
+	sources   *watch.Sources
 	found     []actors.ProcessFound
 	former    []uint64 // see executor.Client.Former
 	executors []string // offered executors; only reload uses it after the start
@@ -116,7 +120,7 @@ func newMember(o Options) *member {
 // open opens all parts. After an error, close closes those already open.
 func (m *member) open(ctx context.Context) error {
 	for _, part := range []func(context.Context) error{
-		m.openDisk, m.openName, m.openTrust, m.openAddress, m.openHost, m.openGossip, m.openTransport, m.openServer, m.openExecutor, m.openAPI,
+		m.openDisk, m.openName, m.openTrust, m.openAddress, m.openHost, m.openGossip, m.openTransport, m.openServer, m.openExecutor, m.openSources, m.openAPI,
 	} {
 		if err := part(ctx); err != nil {
 			return err
@@ -359,6 +363,24 @@ func (m *member) executorConfig() executor.Config {
 	}
 }
 
+func (m *member) openSources(context.Context) error {
+	m.sources = watch.New(watch.Config{
+		Network: m.opts.Network, Vault: m.vault, RunAs: m.cfg.RunAs,
+		Cluster: func() string { return m.file.get().Cluster },
+		Deliver: func(msg any) { m.host.Post(actors.WatcherName, msg) },
+	})
+	m.onClose(func() error { m.sources.Stop(); return nil })
+	return nil
+}
+
+// resources returns what the member has, other than slots.
+func (m *member) resources() map[string]int64 {
+	all := map[string]int64{orrery.ResourceCPU: int64(runtime.NumCPU()), orrery.ResourceMemory: host.Memory()}
+	given, _ := m.cfg.Amounts() // the configuration was checked
+	maps.Copy(all, given)
+	return all
+}
+
 func (m *member) slots() int { return cmp.Or(m.cfg.Slots, slotsPerCore*runtime.NumCPU()) }
 
 // ports returns the actors' ports.
@@ -368,8 +390,9 @@ func (m *member) ports() actors.Ports {
 		Server:     m.cfg.Server,
 		Supervisor: latenessSupervisor{tracingSupervisor{m.executor, m}, m.observer.Metrics},
 		Membership: m.gossip,
+		Sources:    m.sources,
 		Executor: actors.ExecutorBoot{
-			Processes: m.found, Former: m.former, Slots: m.slots(), Executors: m.executors,
+			Processes: m.found, Former: m.former, Slots: m.slots(), Resources: m.resources(), Executors: m.executors,
 			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(),
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{

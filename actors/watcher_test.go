@@ -1,0 +1,215 @@
+package actors
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// watcherWorld is a Watcher with a port that notes its calls.
+type watcherWorld struct {
+	*fakeEnv
+	t        *testing.T
+	calls    []string
+	ref      uint64 // of the last Scan or Listen
+	problems map[string]string
+}
+
+func (w *watcherWorld) Scan(ref uint64, _ string) { w.ref, w.calls = ref, append(w.calls, "scan") }
+func (w *watcherWorld) Listen(ref uint64, _ *orrerypb.WatchedTrigger) {
+	w.ref, w.calls = ref, append(w.calls, "listen")
+}
+func (w *watcherWorld) Ack(uint64)   { w.calls = append(w.calls, "ack") }
+func (w *watcherWorld) Close(uint64) { w.calls = append(w.calls, "close") }
+
+func watchedTrigger(kind string, options map[string]string) *orrerypb.WatchedTrigger {
+	return &orrerypb.WatchedTrigger{
+		Job: "load", Uid: 7, Trigger: &orrerypb.JobTrigger{Kind: kind, Options: options}, SinceNs: wire.Nanos(fakeEpoch.Add(-30 * 24 * time.Hour)),
+		Params: wire.FromParams(orrery.Params{"name": {From: "path"}}),
+	}
+}
+
+func csvTrigger() *orrerypb.WatchedTrigger {
+	return watchedTrigger(orrery.TriggerFile, map[string]string{"file": "/in/*.csv"})
+}
+
+func topicTrigger() *orrerypb.WatchedTrigger {
+	return watchedTrigger(orrery.ExecutorKafka, map[string]string{"brokerAddress": "k", "topic": "orders"})
+}
+
+func newWatcherWorld(t *testing.T, member string, triggers ...*orrerypb.WatchedTrigger) *watcherWorld {
+	w := &watcherWorld{fakeEnv: newFakeEnv(member), t: t}
+	w.actor = NewWatcher(w.fakeEnv, w)
+	w.give(Start{}, WatchesHeard{Watches: triggers})
+	return w
+}
+
+func (w *watcherWorld) wantCalls(want ...string) {
+	w.t.Helper()
+	if !slices.Equal(w.calls, want) {
+		w.t.Fatalf("the port was called with %q, want %q", w.calls, want)
+	}
+	w.calls = nil
+}
+
+// asks returns the requests since the last call, and notes the problems that were reported.
+func (w *watcherWorld) asks() []Ask {
+	sent := w.taken()
+	for _, p := range ofType[WatchProblems](sent) {
+		w.problems = p.ByJob
+	}
+	return ofType[Ask](sent)
+}
+
+// answer answers all requests with a code, and those that follow from that. It returns them.
+func (w *watcherWorld) answer(code orrery.Code) (all []*orrerypb.BookRequest) {
+	for asks := w.asks(); len(asks) > 0; asks = w.asks() {
+		for _, ask := range asks {
+			all = append(all, ask.Request.GetBook())
+			w.give(Answered{Ref: ask.Ref, Response: &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code), Text: "it is " + string(code)}}})
+		}
+	}
+	return all
+}
+
+// scans answers n scans with these files, and returns the bookings.
+func (w *watcherWorld) scans(n int, code orrery.Code, files ...File) (all []*orrerypb.BookRequest) {
+	w.t.Helper()
+	for i := range n {
+		w.wantCalls("scan")
+		if i == 0 {
+			w.give(Scanned{Ref: w.ref, Files: files})
+		} else {
+			w.give(Scanned{Ref: w.ref, Unchanged: true})
+		}
+		all = append(all, w.answer(code)...)
+		w.pass(scanEvery)
+	}
+	return all
+}
+
+func csvFile(name string, size int64, age time.Duration) File {
+	return File{Path: "/in/" + name + ".csv", Size: size, Modified: fakeEpoch.Add(-age), Changed: fakeEpoch.Add(-age)}
+}
+
+func TestAFileIsBookedOnceWhenItIsComplete(t *testing.T) {
+	w := newWatcherWorld(t, "m1", csvTrigger())
+	for size := range int64(4) {
+		if booked := w.scans(2, "", csvFile("a", size, 0)); booked != nil {
+			t.Fatalf("booked while it grows: %v", booked)
+		}
+	}
+	booked := w.scans(20, "", csvFile("a", 3, 0), csvFile("empty", 0, 0))
+	if len(booked) != 1 || booked[0].Member != "m1" || booked[0].Uid != 7 || booked[0].NeedsRoom || wire.ToGiven(booked[0].Values).Values["name"] != "/in/a.csv" {
+		t.Fatalf("got %v, want one booking of a.csv", booked)
+	}
+	if again := w.scans(3, "", csvFile("a", 3, -time.Minute)); len(again) != 1 || again[0].Key == booked[0].Key {
+		t.Errorf("a new file of the same name and size: got %v", again)
+	}
+}
+
+func TestASlowScanSettlesNothing(t *testing.T) {
+	w := newWatcherWorld(t, "m1", csvTrigger())
+	w.scans(1, "", csvFile("a", 1, 0))
+	w.pass(2 * scanOverdue) // it may have seen the file at its very beginning
+	if w.asks(); !strings.Contains(w.problems["load"], "file /in/*.csv: the folder has not answered") {
+		t.Errorf("problems: %v", w.problems)
+	}
+	if booked := w.scans(1, "", csvFile("a", 1, 0)); booked != nil || len(w.problems) > 0 {
+		t.Errorf("booked %v; problems: %v", booked, w.problems)
+	}
+}
+
+func TestTheKeyOfAFileSurvivesRestartsAndRemounts(t *testing.T) {
+	key := func(member string, each bool, changed time.Duration) string {
+		trigger, file := csvTrigger(), csvFile("a", 1, time.Hour)
+		trigger.EachMember, file.Changed = each, file.Changed.Add(changed)
+		w := newWatcherWorld(t, member, trigger)
+		w.incarnation += uint64(changed)
+		return w.scans(3, "", file)[0].Key
+	}
+	if key("m1", false, 0) != key("m2", false, time.Minute) || key("m1", true, 0) != key("m1", true, time.Minute) || key("m1", true, 0) == key("m2", true, 0) {
+		t.Error("keys must differ between members with targets all, and only then")
+	}
+	if err := orrery.CheckBookingKey(key("m1", false, 0)); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestOldFilesStartNothing(t *testing.T) {
+	trigger := csvTrigger()
+	moved := csvFile("moved", 1, 400*24*time.Hour)
+	moved.Changed = fakeEpoch
+	w := newWatcherWorld(t, "m1", trigger)
+	booked := w.scans(3, "", csvFile("new", 1, 0), csvFile("before", 1, 31*24*time.Hour), csvFile("old", 1, orrery.BookingKept), moved)
+	if len(booked) != 2 || booked[0].Source != moved.Path || booked[1].Source != "/in/new.csv" || !strings.Contains(w.problems["load"], "such as /in/old.csv") {
+		t.Errorf("booked %v; problems: %v", booked, w.problems)
+	}
+}
+
+func TestAFileIsBookedAgainUntilItIsAnswered(t *testing.T) {
+	w, file := newWatcherWorld(t, "m1", csvTrigger()), csvFile("a", 1, 0)
+	booked := slices.Concat(w.scans(3, orrery.Unknown, file), w.scans(1, orrery.Conflict, file))
+	if !strings.HasSuffix(w.problems["load"], "it is conflict") {
+		t.Errorf("problems: %v", w.problems)
+	}
+	booked = append(booked, w.scans(5, "", file)...)
+	if len(booked) != 3 || booked[0].Key != booked[2].Key || len(w.problems) > 0 {
+		t.Errorf("booked %v; problems: %v", booked, w.problems)
+	}
+}
+
+func TestAMessageIsAcknowledgedOnlyWhenItIsBooked(t *testing.T) {
+	w := newWatcherWorld(t, "m1", topicTrigger())
+	w.wantCalls("listen")
+	w.give(Listening{w.ref}, MessageArrived{Ref: w.ref, Key: "k1"})
+	for _, code := range []orrery.Code{orrery.Unavailable, orrery.Unknown, orrery.Conflict, ""} {
+		w.wantCalls()
+		if booked := w.answer(code); len(booked) != 1 || booked[0].Key != "k1" || !booked[0].NeedsRoom || !booked[0].Unchecked || (len(w.problems) > 0) != (code == orrery.Conflict) {
+			t.Fatalf("%s: booked %v; problems: %v", code, booked, w.problems)
+		}
+		w.pass(time.Minute)
+	}
+	w.wantCalls("ack")
+}
+
+func TestALateAnswerAcknowledgesNoOtherMessage(t *testing.T) {
+	w := newWatcherWorld(t, "m1", topicTrigger())
+	first := w.ref
+	w.give(MessageArrived{Ref: first, Key: "k1"})
+	late := w.asks()[0]
+	w.give(ListenEnded{Ref: first, Err: "connection refused"})
+	if w.asks(); w.problems["load"] != "kafka orders: connection refused" {
+		t.Errorf("problems: %v", w.problems)
+	}
+	w.pass(time.Minute)
+	w.give(Listening{w.ref}, MessageArrived{Ref: w.ref, Key: "k2"}, MessageArrived{Ref: first, Key: "k3"}, ListenEnded{Ref: first})
+	w.give(Answered{Ref: late.Ref, Response: &orrerypb.Response{}})
+	for _, timer := range slices.Clone(w.spent) {
+		w.fire(timer)
+	}
+	w.wantCalls("listen", "close", "listen")
+	if booked := w.answer(""); len(booked) != 1 || booked[0].Key != "k2" || len(w.problems) > 0 {
+		t.Errorf("booked %v; problems: %v", booked, w.problems)
+	}
+	w.wantCalls("ack")
+}
+
+func TestOnlyChangedWatchesStartOver(t *testing.T) {
+	w := newWatcherWorld(t, "m1", csvTrigger(), topicTrigger())
+	w.wantCalls("scan", "listen")
+	edited := topicTrigger()
+	edited.Secrets = map[string][]byte{"password": {1}}
+	w.give(WatchesHeard{Watches: []*orrerypb.WatchedTrigger{edited, csvTrigger()}})
+	w.wantCalls("close", "listen")
+	w.give(ListenEnded{Ref: w.ref, Err: "refused"}, WatchesHeard{})
+	w.wantCalls("close", "close")
+	if w.asks(); len(w.armed)+len(w.problems)+len(w.actor.(*Watcher).byRef) > 0 {
+		t.Error("left over: ", w.armed, w.problems, w.actor.(*Watcher).byRef)
+	}
+}
