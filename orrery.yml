@@ -131,6 +131,9 @@
 # number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core
 #slots: 0
 
+# name=amount that jobs can ask of this member with uses, such as gpu=2; cpu and memory are measured unless given
+#resources: {}
+
 # do not run shell jobs
 #disable-shell: false
 

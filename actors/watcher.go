@@ -108,7 +108,7 @@ type Watcher struct {
 
 // watch is the state of one trigger.
 type watch struct {
-	*orrerypb.WatchedTrigger
+	spec     *orrerypb.WatchedTrigger
 	ref      uint64 // for Sources; 0: no subscription
 	turn     uint64 // of its timer or its request; 0: neither
 	stop     func() // the timer; nil: none
@@ -165,12 +165,12 @@ func (a *Watcher) follow(triggers []*orrerypb.WatchedTrigger) {
 	a.watches = nil
 	var added []*watch
 	for _, t := range triggers {
-		i := slices.IndexFunc(former, func(w *watch) bool { return w.Uid == t.GetUid() && proto.Equal(w.WatchedTrigger, t) })
+		i := slices.IndexFunc(former, func(w *watch) bool { return w.spec.GetUid() == t.GetUid() && proto.Equal(w.spec, t) })
 		if i >= 0 {
 			a.watches = append(a.watches, former[i])
 			former = slices.Delete(former, i, i+1)
 		} else {
-			w := &watch{WatchedTrigger: t, folder: newFolder(t.GetTrigger())}
+			w := &watch{spec: t, folder: newFolder(t.GetTrigger())}
 			a.watches, added = append(a.watches, w), append(added, w)
 		}
 	}
@@ -187,9 +187,9 @@ func (a *Watcher) follow(triggers []*orrerypb.WatchedTrigger) {
 func (a *Watcher) report() {
 	problems := map[string]string{}
 	for _, w := range a.watches {
-		if w.problem != "" && problems[w.Job] == "" {
-			name := orrery.Trigger{Kind: w.Trigger.GetKind(), Options: w.Trigger.GetOptions()}.String()
-			problems[w.Job] = strings.ToValidUTF8(name+": "+w.problem, "?")
+		if w.problem != "" && problems[w.spec.GetJob()] == "" {
+			name := orrery.Trigger{Kind: w.spec.GetTrigger().GetKind(), Options: w.spec.GetTrigger().GetOptions()}.String()
+			problems[w.spec.GetJob()] = strings.ToValidUTF8(name+": "+w.problem, "?")
 		}
 	}
 	if !maps.Equal(problems, a.reported) {
@@ -221,7 +221,7 @@ func (a *Watcher) wait(w *watch, d time.Duration) {
 
 func (a *Watcher) backOff(w *watch, r orrery.Retry) {
 	w.failures++
-	a.wait(w, r.Delay(w.failures, w.Uid))
+	a.wait(w, r.Delay(w.failures, w.spec.GetUid()))
 }
 
 func (a *Watcher) close(w *watch) {
@@ -242,7 +242,7 @@ func (a *Watcher) wake(w *watch) {
 		a.book(w, w.message)
 	default:
 		w.ref = a.newRef(w)
-		a.sources.Listen(w.ref, w.WatchedTrigger)
+		a.sources.Listen(w.ref, w.spec)
 	}
 }
 
@@ -263,7 +263,7 @@ func (a *Watcher) arrived(w *watch, m MessageArrived) {
 
 // request returns a booking that is never refused for its values: its run fails instead.
 func (w *watch) request(key, source string, given orrery.Given) *orrerypb.BookRequest {
-	return &orrerypb.BookRequest{Name: w.Job, Uid: w.Uid, Key: key, Source: source, Values: wire.FromGiven(given), Unchecked: true}
+	return &orrerypb.BookRequest{Name: w.spec.GetJob(), Uid: w.spec.GetUid(), Key: key, Source: source, Values: wire.FromGiven(given), Unchecked: true}
 }
 
 func (a *Watcher) book(w *watch, r *orrerypb.BookRequest) {

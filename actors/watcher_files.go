@@ -118,7 +118,7 @@ func (a *Watcher) bookNextFile(w *watch) {
 	f := w.folder
 	for ; f.next < len(f.files); f.next++ {
 		switch s := f.files[f.next]; {
-		case s.booked || s.Size < f.minSize || s.Changed.Before(wire.Time(w.SinceNs)):
+		case s.booked || s.Size < f.minSize || s.Changed.Before(wire.Time(w.spec.GetSinceNs())):
 		case a.env.Now().Sub(s.Changed) > MaxSourceAge:
 			if f.problem == "" {
 				f.problem = "files over a week old, such as " + s.Path + ", start no run; remove them, or touch those that have not run"
@@ -136,14 +136,14 @@ func (a *Watcher) bookNextFile(w *watch) {
 // Members that share a folder compute the same key, unless each runs the job.
 func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 	identity := fmt.Appendf(nil, "%s\x00%d\x00%d", file.Path, file.Size, file.Modified.UnixNano())
-	if w.EachMember {
+	if w.spec.GetEachMember() {
 		identity = fmt.Appendf(identity, "\x00%s", a.env.Self())
 	}
 	if a.env.Knob(KnobFileKeyOfIncarnation) {
 		identity = fmt.Appendf(identity, "\x00%d", a.env.Incarnation())
 	}
 	body, _ := json.Marshal(map[string]any{"path": file.Path, "size": file.Size}) // cannot fail
-	values, err := wire.ToParams(w.Params).Extract(body)
+	values, err := wire.ToParams(w.spec.GetParams()).Extract(body)
 	given := orrery.Given{Values: values}
 	if err != nil {
 		given = orrery.Unfit(err)
