@@ -69,7 +69,7 @@ func formOf(t reflect.Type) form {
 			return asCalendars
 		case t == reflect.TypeFor[*time.Location]():
 			return asLocation
-		case t.Kind() == reflect.Pointer && t.Implements(reflect.TypeFor[proto.Message]()):
+		case t.Kind() == reflect.Pointer && t.Elem().PkgPath() == reflect.TypeFor[orrerypb.Job]().PkgPath() && t.Implements(reflect.TypeFor[proto.Message]()): // not a struct that embeds one
 			return asProto
 		}
 	}
