@@ -78,7 +78,7 @@ func (b backend) Standing() httpapi.Standing {
 	}
 	s.Bugs = b.observer.Bugs()
 	if s.Leader == b.name {
-		s.TooOld = b.versions.outdated()
+		s.TooOld, s.Reports = b.versions.outdated(), b.observer.Reports()
 	}
 	if soon := b.expiringCertificates(); len(soon) > 0 {
 		s.Certificate = soon[0].String()
