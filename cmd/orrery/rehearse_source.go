@@ -155,7 +155,7 @@ func (r *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 	if err != nil {
 		return err
 	}
-	members, err := c.Members(cmd.Context())
+	members, err := c.MembersWithResources(cmd.Context())
 	if err != nil {
 		return err
 	}
