@@ -119,7 +119,7 @@ func (t *checker) checkTurn(b *backfill, x *execution) {
 		case passed && y.backfill == b && y.id < x.id && !y.released.before(begun):
 			fail("before execution %d, which comes first", y.id)
 			return
-		case passed && y.backfill == nil && y.cause != orrery.CauseCatchUp && !y.missed.happened():
+		case passed && y.backfill == nil && y.cause != orrery.CauseCatchUp && y.cause != orrery.CauseRepair && !y.missed.happened():
 			fail("while execution %d, a run of today, waited for its turn", y.id)
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -13,12 +14,13 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// catalog has the calendars and the named pauses from a point of the log on.
+// catalog has the named definitions from a point of the log on.
 type catalog struct {
 	point
-	calendars *calendars
-	pauses    map[string]orrery.Pause
-	config    orrery.ClusterConfig
+	calendars  *calendars
+	pauses     map[string]orrery.Pause
+	capacities map[string]int64 // of the cluster's resources
+	config     orrery.ClusterConfig
 }
 
 // calendars has the entries of all calendars, for the due times after an edit.
@@ -36,7 +38,7 @@ func (c *calendars) before(stamp int64) *calendars {
 	return &calendars{c.dates, stamp, c.former.before(stamp)}
 }
 
-// namedWrite is a command that wrote a calendar or a pause.
+// namedWrite is a command that wrote a named definition.
 type namedWrite struct {
 	*orrerypb.WriteNamed
 	version uint64
@@ -46,7 +48,7 @@ type namedWrite struct {
 // revise adds a catalog with a change. Jobs with days continue with a copy of their version if calendars have changed.
 func (r *reader) revise(change func(*catalog)) {
 	former := r.catalogAt(r.point)
-	c := &catalog{r.point, former.calendars, maps.Clone(former.pauses), r.config}
+	c := &catalog{r.point, former.calendars, maps.Clone(former.pauses), maps.Clone(former.capacities), r.config}
 	change(c)
 	r.catalogs = append(r.catalogs, c)
 	for _, j := range r.jobs {
@@ -58,9 +60,25 @@ func (r *reader) revise(change func(*catalog)) {
 	}
 }
 
+// putNamed enters a definition from its command. A pause that no client wrote is that of a job's pause_after.
+func (r *reader) putNamed(e *orrerypb.Event) {
+	job := strings.TrimPrefix(e.GetName(), failurePause)
+	write := namedWrite{WriteNamed: &orrerypb.WriteNamed{Named: wire.FromPause(orrery.Pause{Name: e.GetName(), Jobs: []string{job}, From: wire.Time(r.stamp)})}}
+	for _, w := range r.named {
+		if w.GetNamed().GetKind()+"_put" == e.GetKind() && w.GetNamed().GetName() == e.GetName() && w.version == e.GetVersion() {
+			write = w
+		}
+	}
+	r.revise(func(c *catalog) { c.put(write) })
+}
+
 // put writes a definition. A pause that was resumed stays so, unless its only window is edited.
 func (c *catalog) put(w namedWrite) {
 	named := w.GetNamed()
+	if named.GetKind() == wire.KindResource {
+		c.capacities[named.GetName()] = named.GetCapacity()
+		return
+	}
 	if named.GetKind() == wire.KindCalendar {
 		c.calendars = &calendars{maps.Clone(c.calendars.dates), w.latest, c.calendars}
 		c.calendars.dates[named.GetName()] = named.GetDates()

@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -12,8 +13,16 @@ import (
 // these, taken once. At the end of the run none may be missing, and no child may have run
 // before its parents ended.
 func chainOnce(t *checker) {
+	w := walkChains(t)
+	for _, d := range w.required {
+		w.checkRequired(d)
+	}
+}
+
+func walkChains(t *checker) *chainWalk {
 	w := &chainWalk{
 		checker:       t,
+		parents:       map[*execution][]*execution{},
 		current:       map[orrery.UID]*version{},
 		trees:         map[orrery.ExecutionID]*tree{},
 		requiredByKey: map[chainKey]*requiredDecision{},
@@ -28,11 +37,12 @@ func chainOnce(t *checker) {
 			w.closed(f.closed)
 		case f.chained != nil:
 			w.chained(f.chained, f.point)
+		case f.repair != nil:
+			tr := cmp.Or(w.trees[f.repair.root], &tree{root: f.repair.root})
+			tr.open, tr.repaired, w.trees[tr.root] = tr.open+1, true, tr
 		}
 	}
-	for _, d := range w.required {
-		w.checkRequired(d)
-	}
+	return w
 }
 
 // chainWalk is the state of chains at a point of the log.
@@ -43,14 +53,16 @@ type chainWalk struct {
 	trees         map[orrery.ExecutionID]*tree
 	requiredByKey map[chainKey]*requiredDecision
 	required      []*requiredDecision
+	parents       map[*execution][]*execution // of each child
 }
 
-// tree has the executions that follow from a root execution and are not all closed.
+// tree has the executions that follow from a root execution.
 type tree struct {
-	root    orrery.ExecutionID
-	open    int // open executions and missing decisions
-	ended   []*execution
-	decided []orrery.UID // children with several needs that were decided
+	root     orrery.ExecutionID
+	open     int // open executions and missing decisions
+	ended    []*execution
+	decided  []orrery.UID
+	repaired bool
 }
 
 // requiredDecision is a required chain decision.
@@ -103,19 +115,22 @@ func (w *chainWalk) closed(x *execution) {
 		tr = &tree{root: x.root, open: 1}
 		w.trees[x.root] = tr
 	}
+	if x.cause == orrery.CauseRepair {
+		tr.ended = slices.DeleteFunc(slices.Clone(tr.ended), func(y *execution) bool { return y.job == x.job })
+	}
 	if len(dependents) > 0 {
 		tr.ended = append(tr.ended, x)
 	}
 	for _, child := range dependents {
+		if tr.repaired && slices.Contains(tr.decided, child.job.uid) {
+			continue
+		}
 		if needs := child.def.Needs; len(needs) == 1 && satisfies(needs[0].On, x.outcome) && !(needs[0].On == orrery.NeedSuccess && x.partial()) {
 			w.require(tr, child, x.id, []*execution{x})
 		}
 	}
 	if tr.open--; tr.open == 0 {
 		w.joins(tr)
-	}
-	if tr.open == 0 {
-		delete(w.trees, tr.root)
 	}
 }
 
@@ -127,7 +142,6 @@ func (w *chainWalk) joins(tr *tree) {
 				continue
 			}
 			if parents, ok := joined(child.def, tr.ended); ok {
-				tr.decided = append(tr.decided, child.job.uid)
 				w.require(tr, child, tr.root, parents)
 			}
 		}
@@ -169,7 +183,7 @@ func (w *chainWalk) require(tr *tree, child *version, parent orrery.ExecutionID,
 		key: chainKey{parent, child.job.uid}, child: child, parents: parents, tree: tr,
 		at: parents[len(parents)-1].closed.at,
 	}
-	tr.open++
+	tr.open, tr.decided = tr.open+1, append(tr.decided, child.job.uid)
 	w.requiredByKey[d.key] = d
 	w.required = append(w.required, d)
 }
@@ -193,7 +207,7 @@ func (w *chainWalk) chained(s *chainDecision, p point) {
 		d.tree.open++ // it will close twice
 		return
 	}
-	d.taken = s
+	d.taken, w.parents[x] = s, d.parents
 	w.checkRefusal(x)
 }
 

@@ -387,6 +387,8 @@ func (t *checker) checkSkip(x *execution) {
 			allowed = x.waitsAt(x.closed) && (t.tooLate(x, x.closed, x.version.def.WaitLimit()) || x.backfill != nil && x.backfill.stuck(x.closed))
 		case orrery.ReasonQueueFull:
 			allowed = v.def.Overlap == orrery.OverlapQueue || v.def.Overlap == orrery.OverlapAllow && v.def.MaxParallel > 0
+		case orrery.ReasonOver:
+			allowed = x.cause == orrery.CauseBooking && !v.def.ExpiresAt.IsZero() && v.def.ExpiresAt.UnixNano() <= x.closed.stamp
 		case orrery.ReasonUnplaced:
 			allowed = mayGiveUp(x)
 		case orrery.ReasonStartDeadline:
@@ -397,7 +399,7 @@ func (t *checker) checkSkip(x *execution) {
 	case !allowed:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, which its policies do not allow",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
-	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonUnmet:
+	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonUnmet && x.reason != orrery.ReasonOver:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, but no other was open",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	}

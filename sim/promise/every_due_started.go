@@ -60,7 +60,7 @@ func (t *checker) tooLate(x *execution, p point, limit time.Duration) bool {
 
 // startsFrom returns the stamp from which the start_deadline of an execution counts.
 func startsFrom(x *execution) int64 {
-	if x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp {
+	if x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp || x.cause == orrery.CauseBooking {
 		return x.due
 	}
 	return x.created.stamp

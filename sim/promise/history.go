@@ -110,8 +110,8 @@ type Process struct {
 	Parents     []orrery.ExecutionID // likewise
 	Date        orrery.Date          // likewise
 	Params      map[string]string    // likewise
-	Backfill    bool                 // the cause that it was given is a backfill
 	Cause       orrery.CauseKind     // likewise
+	Backfill    bool                 // its cause is a backfill
 	Exclusive   bool
 	Started     time.Duration
 	Ended       time.Duration // < 0: still running at the end of the run

@@ -61,6 +61,7 @@ type fact struct {
 	deleted *job
 	closed  *execution
 	chained *chainDecision
+	repair  *execution // that was created
 }
 
 // chainDecision is a committed chain decision.
@@ -85,6 +86,8 @@ type job struct {
 	deleted    point
 	decisions  []*decision
 	executions []*execution
+	bookings   []*booking
+	keys       map[string]*booking // the latest with each key
 	warnings   []warning
 	open       int   // executions, so far
 	over       point // it is ephemeral, has succeeded, and was not written since
@@ -159,12 +162,17 @@ type execution struct {
 	root          orrery.ExecutionID
 	created       point
 	date          orrery.Date
-	backfill      *backfill // that it belongs to; nil: none
-	waiting       point     // when it began to wait for other jobs
-	freed         point     // when they had ended as required
-	released      point     // when its turn in a backfill last came
-	permitted     point     // when overlap allowed it to start
-	policy        *version  // current then
+	backfill      *backfill         // that it belongs to; nil: none
+	booking       *booking          // that it was created for; nil: none
+	given         map[string]string // values of parameters
+	repairs       *execution        // nil: it is no repair
+	marked        *orrerypb.Repair  // that marked it as done; nil: none
+	pinned        bool              // its members were fixed when it was created
+	waiting       point             // when it began to wait for other jobs
+	freed         point             // when they had ended as required
+	released      point             // when its turn in a backfill last came
+	permitted     point             // when overlap allowed it to start
+	policy        *version          // current then
 	closed        point
 	cancelled     point // when further attempts were ruled out
 	outcome       orrery.Outcome
@@ -275,7 +283,7 @@ func readLog(h *History) *ledger {
 		processes: make(map[orrery.ExecutionID][]*Process, len(h.Processes)),
 	}
 	l.oracles = map[oracleKey]*oracle{}
-	l.catalogs = []*catalog{{calendars: &calendars{dates: map[string][]string{}}, pauses: map[string]orrery.Pause{}}}
+	l.catalogs = []*catalog{{calendars: &calendars{dates: map[string][]string{}}, pauses: map[string]orrery.Pause{}, capacities: map[string]int64{}}}
 	r := reader{ledger: l, config: orrery.ClusterConfig{}.WithDefaults(), wrote: make(map[uint64]*Logged, len(h.Logged))}
 	for i := range h.Logged {
 		r.wrote[h.Logged[i].Index] = &h.Logged[i] // the latest variant is the one that is committed
@@ -358,7 +366,7 @@ func (r *reader) begin(h *History) {
 func (r *reader) addExisting(view *orrerypb.JobView) {
 	record, state := view.GetRecord(), view.GetState()
 	j := &job{
-		uid: orrery.UID(record.GetUid()), name: record.GetJob().GetName(), created: record.GetCreatedNs(),
+		uid: orrery.UID(record.GetUid()), name: record.GetJob().GetName(), created: record.GetCreatedNs(), keys: map[string]*booking{},
 		open: int(state.GetOpen()), ended: orrery.Outcome(state.GetLastOutcome()),
 		trouble: orrery.News(state.GetTrouble()), missed: state.GetMissedNs(),
 	}

@@ -22,13 +22,15 @@ type reader struct {
 	latest int64  // of all stamps since the cluster's time was set
 
 	// Of the current commit.
-	puts     map[jobVersion]*orrerypb.Job
-	configs  []*orrerypb.ClusterConfig
-	named    []namedWrite
-	stops    []bool // for each cancellation of a backfill, whether it includes what runs
-	finishes []*orrerypb.FinishItem
-	wrote    map[uint64]*Logged  // entries by index
-	deletes  map[orrery.UID]bool // requested by clients
+	puts      map[jobVersion]*orrerypb.Job
+	configs   []*orrerypb.ClusterConfig
+	named     []namedWrite
+	stops     []bool // for each cancellation of a backfill, whether it includes what runs
+	books     []*orrerypb.BookRequest
+	requested map[orrery.ExecutionID]*orrerypb.Command // by the execution in its answer
+	finishes  []*orrerypb.FinishItem
+	wrote     map[uint64]*Logged  // entries by index
+	deletes   map[orrery.UID]bool // requested by clients
 }
 
 // version3 of Apply has these changes: a job is deleted only on request or when it is ephemeral
@@ -62,9 +64,21 @@ func (r *reader) read(c *Commit) {
 // commands collects the commands behind the events of a commit.
 func (r *reader) commands(c *Commit) {
 	r.puts, r.configs, r.named, r.stops, r.finishes, r.deletes = nil, nil, nil, nil, nil, nil
+	r.books, r.requested = nil, nil
 	for i, command := range c.Entry.GetCommands() {
 		r.latest = max(r.latest, command.GetAtNs())
 		switch body := command.GetBody().(type) {
+		case *orrerypb.Command_Book:
+			if effective(c, i) {
+				r.books = append(r.books, body.Book.GetRequest())
+			}
+		case *orrerypb.Command_Trigger, *orrerypb.Command_Repair:
+			if effective(c, i) {
+				if r.requested == nil {
+					r.requested = map[orrery.ExecutionID]*orrerypb.Command{}
+				}
+				r.requested[orrery.ExecutionID(c.Answers[i].GetExecution())] = command
+			}
 		case *orrerypb.Command_SetClock:
 			if effective(c, i) {
 				r.latest = command.GetAtNs() + body.SetClock.GetByNs()
@@ -157,11 +171,15 @@ func (r *reader) event(e *orrerypb.Event) {
 		if r.set++; len(r.catalogs) > 1 {
 			r.revise(func(c *catalog) { c.stepped(r.stamp + e.GetForNs()) })
 		}
-	case store.EventCalendarPut, store.EventPausePut:
-		for _, w := range r.named {
-			if w.GetNamed().GetKind()+"_put" == e.GetKind() && w.GetNamed().GetName() == e.GetName() && w.version == e.GetVersion() {
-				r.revise(func(c *catalog) { c.put(w) })
-			}
+	case store.EventCalendarPut, store.EventPausePut, store.EventResourcePut:
+		r.putNamed(e)
+	case store.EventResourceDeleted:
+		r.revise(func(c *catalog) { delete(c.capacities, e.GetName()) })
+	case store.EventBooked:
+		r.booked(r.job(e), e)
+	case store.EventBookingCancelled:
+		if b := r.job(e).keys[e.GetName()]; b != nil {
+			b.withdrawn = r.point
 		}
 	case store.EventPauseDeleted:
 		r.revise(func(c *catalog) { delete(c.pauses, e.GetName()) })
@@ -237,7 +255,7 @@ func (r *reader) job(e *orrerypb.Event) *job {
 	uid := orrery.UID(e.GetUid())
 	j := r.byUID[uid]
 	if j == nil {
-		j = &job{uid: uid, name: e.GetJob(), created: e.GetAtNs()}
+		j = &job{uid: uid, name: e.GetJob(), created: e.GetAtNs(), keys: map[string]*booking{}}
 		r.byUID[uid] = j
 		r.jobs = append(r.jobs, j)
 		r.alive++
@@ -351,7 +369,25 @@ func (r *reader) created(e *orrerypb.Event) {
 		x.backfill = r.backfill(e.GetBackfill())
 		x.backfill.executions = append(x.backfill.executions, x)
 	}
-	if x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp {
+	switch command := r.requested[x.id]; x.cause {
+	case orrery.CauseManual:
+		x.given = command.GetTrigger().GetManual().GetValues().GetPlain()
+	case orrery.CauseBackfill:
+		if x.backfill != nil {
+			x.given = x.backfill.request.GetValues().GetPlain()
+		}
+	case orrery.CauseBooking:
+		if x.booking = x.job.keys[e.GetName()]; x.booking != nil {
+			x.given, x.booking.runs = x.source().GetValues().GetPlain(), append(x.booking.runs, x)
+		}
+	case orrery.CauseRepair:
+		if x.repairs = r.byID[orrery.ExecutionID(e.GetRepairs())]; command.GetRepair().GetDone() {
+			x.marked = command.GetRepair()
+		}
+		if !r.predatesHistory(x) {
+			r.facts = append(r.facts, fact{point: r.point, repair: x})
+		}
+	case orrery.CauseScheduled, orrery.CauseCatchUp:
 		r.decided(x.job, element{due: x.due, catchUp: x.cause == orrery.CauseCatchUp, execution: x})
 	}
 }
@@ -365,14 +401,17 @@ func (r *reader) decided(j *job, e element) {
 	last.elements = append(last.elements, e)
 }
 
-// released ends a wait. A run of a backfill that has stepped back is permitted again.
+// released ends a wait for other jobs or for a turn. A run of a backfill that has stepped back is permitted again. Any other
+// run begins to wait for the members that it is pinned to.
 func (r *reader) released(x *execution) {
-	if x.released = r.point; x.waiting.happened() && !x.freed.happened() {
-		x.freed, x.released = r.point, point{}
+	if x.waiting.happened() && !x.freed.happened() {
+		x.freed = r.point
+		return
 	}
-	if len(x.attempts) == 0 {
+	if x.released, x.pinned = r.point, x.backfill == nil; len(x.attempts) == 0 {
 		x.permitted = point{}
 	}
+	r.permit(x)
 }
 
 func (r *reader) permit(x *execution) {

@@ -1,6 +1,9 @@
 package promise
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -54,6 +57,13 @@ func (t *checker) checkOrigin(c *Commit, command *orrerypb.Command, asked map[st
 	if command.GetNote() != nil {
 		return // members record operations themselves before they run
 	}
+	if b := command.GetBook().GetRequest(); b.GetSource() != "" && asked[command.GetRequestId()] == nil {
+		if t.checks++; t.Opening == nil && !t.API && !slices.ContainsFunc(t.Files, func(f File) bool { return f.Path == b.GetSource() }) &&
+			!slices.ContainsFunc(t.Messages, func(m Message) bool { return m.Key == b.GetKey() }) {
+			t.violation(c.At, "index %d, committed at %s, holds a booking for %s, where there was no file or message", c.Index, moment(c.At), b.GetSource())
+		}
+		return
+	}
 	id := command.GetRequestId()
 	if id == "" {
 		if what := clientOnlyCommand(command); what != "" {
@@ -100,6 +110,8 @@ func clientOnlyCommand(command *orrerypb.Command) string {
 		return "write of " + b.WriteNamed.GetNamed().GetName()
 	case *orrerypb.Command_StartBackfill, *orrerypb.Command_CancelBackfill:
 		return "command about a backfill"
+	case *orrerypb.Command_Book, *orrerypb.Command_CancelBooking, *orrerypb.Command_Repair:
+		return "booking or repair"
 	case *orrerypb.Command_Trigger:
 		switch cause := b.Trigger.GetCause().(type) {
 		case *orrerypb.Trigger_Manual:
@@ -133,7 +145,16 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 		return manual != nil && manual.GetJob() == b.Run.GetName()
 	case *orrerypb.Request_RunForDate:
 		manual := command.GetTrigger().GetManual()
-		return manual.GetJob() == b.RunForDate.GetName() && manual.GetDate() == b.RunForDate.GetDate()
+		return manual.GetJob() == b.RunForDate.GetName() && manual.GetDate() == cmp.Or(b.RunForDate.GetDate(), manual.GetDate()) &&
+			maps.Equal(manual.GetValues().GetPlain(), b.RunForDate.GetValues().GetPlain())
+	case *orrerypb.Request_Book:
+		book := command.GetBook().GetRequest()
+		return book.GetName() == b.Book.GetName() && book.GetKey() == cmp.Or(b.Book.GetKey(), book.GetKey()) && book.GetAtNs() == b.Book.GetAtNs() &&
+			maps.Equal(book.GetValues().GetPlain(), b.Book.GetValues().GetPlain())
+	case *orrerypb.Request_CancelBooking:
+		return proto.Equal(command.GetCancelBooking(), b.CancelBooking)
+	case *orrerypb.Request_Repair:
+		return proto.Equal(command.GetRepair(), b.Repair)
 	case *orrerypb.Request_WriteNamed:
 		w, named := command.GetWriteNamed(), b.WriteNamed.GetNamed()
 		if b.WriteNamed.GetDelete() {

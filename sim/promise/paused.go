@@ -11,11 +11,11 @@ import (
 // pause gets no attempt. After a pause, its due times are decided promptly, each as the pause's missed says.
 func paused(t *checker) {
 	l, w := t.ledger(), newTimekeeping(t)
-	if len(l.catalogs) == 1 {
-		return
-	}
 	for _, j := range l.jobs {
-		if !t.covers(j.name) {
+		if t.covers(j.name) && t.Opening == nil && slices.ContainsFunc(j.versions, func(v *version) bool { return v.def.PauseAfter > 0 }) {
+			t.checkPauseAfter(j)
+		}
+		if !t.covers(j.name) || len(l.catalogs) == 1 {
 			continue
 		}
 		for _, d := range j.decisions {
@@ -135,4 +135,38 @@ func (p pausedDecision) endsSchedule() bool {
 	return j.deleted.happened() && j.deleted.at == p.at || slices.ContainsFunc(j.versions, func(v *version) bool {
 		return v.seq > p.seq && v.at == p.at && (v.def.Disabled || !v.def.SameSchedule(p.version.def))
 	})
+}
+
+// failurePause, followed by the name of a job, is the pause that its pause_after begins.
+const failurePause = "failing-"
+
+// checkPauseAfter checks that a job is paused exactly when it has failed pause_after times in a row, until it succeeds. Runs
+// by hand, repairs and backfills do not count as failures.
+func (t *checker) checkPauseAfter(j *job) {
+	name, failures, want := failurePause+j.name, 0, false
+	pausedAt := func(p point) bool {
+		pause, exists := t.ledger().catalogAt(p).pauses[name]
+		return exists && pause.Resumed.IsZero()
+	}
+	ends := slices.DeleteFunc(slices.Clone(j.executions), func(x *execution) bool { return !x.closed.happened() || j.deleted.before(x.closed) })
+	slices.SortFunc(ends, func(a, b *execution) int { return a.closed.seq - b.closed.seq })
+	for i, x := range ends {
+		t.checks++
+		limit := j.versionAt(x.closed).def.PauseAfter
+		counts := (x.outcome == orrery.OutcomeFailed || x.outcome == orrery.OutcomeLost) && limit > 0 &&
+			x.cause != orrery.CauseManual && x.cause != orrery.CauseRepair && x.backfill == nil
+		if i == 0 || ends[i-1].closed.at < x.closed.at {
+			want = pausedAt(t.pointAt(x.closed.at - 1)) // a user may have resumed it
+		}
+		if x.outcome == orrery.OutcomeSucceeded {
+			failures, want = 0, false
+		} else if counts {
+			if failures++; failures >= limit && !want {
+				failures, want = 0, true
+			}
+		}
+		if last := i+1 == len(ends) || ends[i+1].closed.at > x.closed.at; last && pausedAt(t.pointAt(x.closed.at)) != want {
+			t.violation(x.closed.at, "after execution %d of %s had %s at %s, its pause_after of %d requires paused=%t", x.id, j.name, outcomeText(x.outcome), moment(x.closed.at), limit, want)
+		}
+	}
 }

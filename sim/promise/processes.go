@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -233,7 +234,7 @@ func (t *checker) checkQueue(x *execution) {
 	t.checks++
 	limit, others, older := max(1, x.skippedBy.def.QueueLimit), 0, 0
 	for _, y := range t.ledger().executions {
-		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill || y.backfill != nil || y.waitsAt(x.closed) ||
+		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill || y.cause == orrery.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) ||
 			y.cause == orrery.CauseScheduled && y.missed.happened() && y.missed.before(x.closed)
 		if y == x || y.job != x.job || serial || !y.created.before(x.closed) || y.permitted.before(x.closed) || y.closed.before(x.closed) {
 			continue
@@ -273,9 +274,9 @@ func targetsRespected(t *checker) {
 		}
 	}
 	for _, x := range l.executions {
-		if x.version != nil && len(x.attempts) > 0 && t.covers(x.job.name) {
+		if x.version != nil && len(x.attempts) > 0 && !x.pinned && t.covers(x.job.name) {
 			t.checks++
-			t.checkCount(x, tags)
+			t.checkCount(x)
 		}
 	}
 }
@@ -283,7 +284,7 @@ func targetsRespected(t *checker) {
 // checkCount checks the first attempts of an execution, which determine its slots: each
 // must be on its own member, no more than requested, and no fewer if all matching members
 // are available.
-func (t *checker) checkCount(x *execution, tags map[string]map[string]string) {
+func (t *checker) checkCount(x *execution) {
 	begun := x.attempts[0].assigned
 	members := x.chosen
 	for i, m := range members {
@@ -294,7 +295,7 @@ func (t *checker) checkCount(x *execution, tags map[string]map[string]string) {
 	where := x.placement
 	matching, there := 0, 0
 	for _, m := range t.Members {
-		if where.Matches(tags[m.Name]) {
+		if where.Matches(m.Tags) && (x.version.def.Uses == nil || t.suits(m, x.version, begun)) {
 			matching++
 			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at) == nil {
 				there++
@@ -368,6 +369,8 @@ func differ(recorded, real orrery.Result) string {
 	case !bytes.Equal(recorded.Output, real.Output) || recorded.Truncated != real.Truncated:
 		return fmt.Sprintf("the output %.40q (%d bytes), but its process wrote %.40q (%d bytes)",
 			recorded.Output, len(recorded.Output), real.Output, len(real.Output))
+	case !maps.Equal(recorded.Results, real.Results):
+		return fmt.Sprintf("the results %v, but its process wrote %v", recorded.Results, real.Results)
 	case !recorded.Started.Equal(real.Started) || !recorded.Finished.Equal(real.Finished):
 		return fmt.Sprintf("a run of %v, but its process ran for %v", recorded.Finished.Sub(recorded.Started), real.Finished.Sub(real.Started))
 	}

@@ -143,7 +143,7 @@ func (h *History) raised(version uint64) time.Duration {
 	return forever
 }
 
-// check checks what follows an attempt.
+// check checks what follows an attempt. The promise timely does that for runs that may wait for resources.
 func (w stallCheck) check(x *execution, a *attempt) {
 	over := a.over()
 	if !over.happened() || over.at < w.from || w.next(x, over) {
@@ -158,7 +158,7 @@ func (w stallCheck) check(x *execution, a *attempt) {
 			next = b.assigned
 		}
 	}
-	if next.happened() && next.at <= late || late >= w.requiredUntil() || !w.tied(x) && !w.free(x, late-within, late) {
+	if next.happened() && next.at <= late || late >= w.requiredUntil() || x.version.def.Uses != nil || !w.tied(x) && !w.free(x, late-within, late) {
 		return
 	}
 	w.violation(late, "execution %d of %s had no attempt in progress from %s on, when attempt %v had %s; by %s it had neither retried nor ended",
@@ -188,7 +188,7 @@ func (w stallCheck) next(x *execution, over point) bool {
 
 // tied reports whether each part of an execution may run on one member only.
 func (w stallCheck) tied(x *execution) bool {
-	return x.cause == orrery.CauseBoot || x.placement.Targets == orrery.TargetsAll
+	return x.pinned || x.cause == orrery.CauseBoot || x.placement.Targets == orrery.TargetsAll
 }
 
 // free reports whether a matching member had a free slot throughout a period.

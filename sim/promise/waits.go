@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -38,7 +39,13 @@ func (t *checker) checkDate(x *execution, want orrery.Date) {
 	case x.cause == orrery.CauseChain && l.byID[x.root] != nil:
 		want = l.byID[x.root].date
 	case want != 0:
-	case x.cause == orrery.CauseChain, err != nil, x.cause == orrery.CauseManual && len(t.Requests) == 0:
+	case x.repairs != nil:
+		want = cmp.Or(x.repairs.date, x.date) // a chain's refusal does not show its date
+	case x.booking != nil && x.booking.version != nil:
+		if o, err := l.oracleOf(x.booking.version); err == nil {
+			want = o.dateFor(x.booking.due)
+		}
+	case x.cause == orrery.CauseChain, x.cause == orrery.CauseRepair, x.cause == orrery.CauseBooking, err != nil, x.cause == orrery.CauseManual && len(t.Requests) == 0:
 		want = x.date // the history does not show it
 	case x.due != 0:
 		want = o.dateFor(x.due)
@@ -97,7 +104,7 @@ func (j *job) endOn(date orrery.Date, p point, b *backfill) (last *execution) {
 // awaited returns a job that an execution had to wait for just before a point. If there is none, since is when that began.
 func (t *checker) awaited(x *execution, p point) (name string, since point) {
 	v := x.job.versionAt(p)
-	if v == nil || x.date == 0 || x.cause == orrery.CauseManual || x.cause == orrery.CauseBoot {
+	if v == nil || x.date == 0 || slices.Contains([]orrery.CauseKind{orrery.CauseManual, orrery.CauseBoot, orrery.CauseBooking, orrery.CauseRepair}, x.cause) {
 		return "", p
 	}
 	since = later(v.point, x.created)

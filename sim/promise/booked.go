@@ -1,0 +1,213 @@
+package promise
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// booking is a request for one run, from its entry in the log.
+type booking struct {
+	point
+	request   *orrerypb.BookRequest
+	due       int64
+	version   *version // current then
+	former    *booking // with the same key; nil: none
+	withdrawn point    // cancelled or replaced
+	runs      []*execution
+}
+
+// source returns the request of an execution's booking, or nil.
+func (x *execution) source() *orrerypb.BookRequest {
+	if x.booking == nil {
+		return nil
+	}
+	return x.booking.request
+}
+
+// booked enters a booking. Its request is the first one for its key that changed the state in this commit.
+func (r *reader) booked(j *job, e *orrerypb.Event) {
+	b := &booking{point: r.point, due: e.GetDueNs(), version: j.current(), former: j.keys[e.GetName()]}
+	if i := slices.IndexFunc(r.books, func(q *orrerypb.BookRequest) bool { return q.GetName() == j.name && q.GetKey() == e.GetName() }); i >= 0 {
+		b.request = r.books[i]
+		r.books = slices.Delete(r.books, i, i+1)
+		b.due = cmp.Or(b.request.GetAtNs(), r.stamp)
+	}
+	if b.former != nil && !b.former.withdrawn.happened() {
+		b.former.withdrawn = r.point
+	}
+	j.bookings, j.keys[e.GetName()] = append(j.bookings, b), b
+}
+
+// booked checks that each key that was confirmed becomes one execution, in its turn, when its time has come and its
+// job has room, and that each complete file and each message is booked once.
+func booked(t *checker) {
+	if t.Opening != nil {
+		return // earlier keys are not known
+	}
+	w := newTimekeeping(t)
+	for i := range t.Commits {
+		for n, command := range t.Commits[i].Entry.GetCommands() {
+			if c := &t.Commits[i]; command.GetBook() != nil && admitted(c) && c.Answers[n].GetCode() == "" {
+				t.checkConfirmed(command.GetBook().GetRequest(), c.Answers[n], c.At)
+			}
+		}
+	}
+	for _, j := range t.ledger().jobs {
+		if !t.covers(j.name) || j.bookings == nil && !slices.ContainsFunc(j.versions, func(v *version) bool { return v.def.Triggers != nil }) {
+			continue
+		}
+		blocked := join(slices.Concat(w.excused, t.held(j), t.withoutRoom(j)))
+		for _, b := range j.bookings {
+			t.checks++
+			if fault := w.bookingFault(b, blocked); fault != "" {
+				t.violation(b.at, "the booking %q of %s, made at %s, %s", b.request.GetKey(), j.name, moment(b.at), fault)
+			}
+		}
+		w.checkSources(j, blocked)
+	}
+}
+
+// checkConfirmed checks that the key of a successful request is known, with the execution in the answer.
+func (t *checker) checkConfirmed(r *orrerypb.BookRequest, answer *orrerypb.Answer, at time.Duration) {
+	j := t.ledger().byUID[orrery.UID(answer.GetUid())]
+	if t.checks++; j == nil || !slices.ContainsFunc(j.bookings, func(b *booking) bool {
+		return b.request.GetKey() == r.GetKey() && b.at <= at && (answer.GetExecution() == 0 || b.runs != nil && uint64(b.runs[0].id) == answer.GetExecution())
+	}) {
+		t.violation(at, "the booking %q of %s was confirmed at %s with execution %d, but not made", r.GetKey(), r.GetName(), moment(at), answer.GetExecution())
+	}
+}
+
+// withoutRoom returns when a job was disabled, or had as many executions as its overlap policy allows. Without a limit,
+// that is a hundred bookings that wait for members.
+func (t *checker) withoutRoom(j *job) (all []span) {
+	until := t.orEnd(j.deleted).at
+	for _, v := range slices.Backward(j.versions) {
+		limit, edges := limitOf(v), map[time.Duration]int{v.at: 0}
+		if v.def.Ephemeral {
+			limit = 1
+		}
+		for _, x := range j.executions {
+			end := t.orEnd(x.closed)
+			if limit == 0 && len(x.attempts) > 0 {
+				end = x.attempts[0].assigned
+			}
+			if x.permitted.happened() {
+				edges[x.permitted.at]++
+				edges[end.at]--
+			}
+		}
+		open := 0
+		for _, s := range t.periodsWhen(slices.Collect(maps.Keys(edges)), 0, func(from, _ time.Duration) bool {
+			open += edges[from]
+			return v.def.Disabled || open >= cmp.Or(limit, 100)
+		}) {
+			if s = (span{max(s.from, v.at), min(s.to, until)}); s.from <= s.to {
+				all = append(all, s)
+			}
+		}
+		until = v.at
+	}
+	return all
+}
+
+// bookingFault says what is wrong with a booking, or returns "".
+func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
+	j, former, end := b.version.job, b.former, w.orEnd(b.withdrawn, b.version.job.deleted)
+	if b.runs != nil {
+		end = b.runs[0].created
+	}
+	switch {
+	case former != nil && former.withdrawn == b.point && former.runs == nil && former.request.GetAtNs() > b.stamp: // it is replaced
+	case former != nil && former.withdrawn != b.point && former.request.GetSource() == "": // it was cancelled
+	case former != nil && time.Duration(b.stamp-former.stamp) < orrery.BookingKept && !w.unknowable.touch(former.at, b.at):
+		return "repeats the one made at " + Moment(former.at)
+	}
+	if by := blocked.calm(max(b.at, w.wall(b.due)), w.late); by < min(end.at, w.requiredUntil()) && !w.unknowable.touch(b.at, b.at) {
+		return "had not started by " + Moment(by) + ", although its job had room"
+	}
+	if b.runs == nil {
+		return ""
+	}
+	x, stepped := b.runs[0], b.set != end.set && b.request.GetAtNs() == 0 // a step of the time moves those without a time
+	switch v := j.versionAt(end); {
+	case len(b.runs) > 1 || b.withdrawn.before(end):
+		return "ran twice, or after it was withdrawn"
+	case !stepped && (end.stamp < b.due || x.due != b.due):
+		return "started at " + Moment(end.at) + " instead of " + Moment(w.wall(b.due))
+	case v == nil || v.def.Disabled || w.ledger().pausedAt(v, end) || slices.ContainsFunc(w.ledger().pauses, func(p pause) bool { return p.from.before(end) && !p.to.before(end) }):
+		return "started at " + Moment(end.at) + ", while its job was paused or disabled"
+	case w.orEnd(x.permitted).at > end.at && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonOver:
+		return "became an execution at " + Moment(end.at) + ", when its job had no room"
+	case slices.ContainsFunc(j.bookings, func(o *booking) bool {
+		return o.before(end) && o.set == end.set && b.set == end.set && o.due < b.due && !o.withdrawn.before(end) && (o.runs == nil || end.before(o.runs[0].created))
+	}):
+		return "started before an earlier one"
+	}
+	return ""
+}
+
+// checkSources checks the bookings of a job against the files and messages that there were.
+func (w *timekeeping) checkSources(j *job, blocked spans) {
+	const scans = 15 * time.Second // to notice a file, and to see that it has settled
+	v := j.versions[0]
+	watched := len(j.versions) == 1 && !j.deleted.happened() && slices.ContainsFunc(w.Members, func(m Member) bool { return w.watches(m, v) })
+	for _, trigger := range v.def.Triggers {
+		for _, f := range w.Files {
+			if matches, _ := path.Match(trigger.Options["file"], f.Path); matches {
+				settle, _ := time.ParseDuration(cmp.Or(trigger.Options["settle"], "10s"))
+				seen := slices.ContainsFunc(f.Members, func(m string) bool { return w.watches(w.member(m), v) })
+				w.checkFile(j, f, watched && seen && f.Begun > v.at+w.skew && f.Complete >= 0 && !w.unknowable.touch(v.at, f.Complete), settle+scans)
+			}
+		}
+		for _, m := range w.Messages {
+			if m.Topic != trigger.Options["topic"] {
+				continue
+			}
+			w.checks++
+			b := j.keys[m.Key]
+			if acked, ok := m.Acked[j.name]; ok && watched && (b == nil || b.at > acked) {
+				w.violation(acked, "the message %s was acknowledged for %s at %s, before it was booked", m.Key, j.name, moment(acked))
+			} else if by := blocked.calm(max(m.Published, v.at), time.Minute); b == nil && watched && by < w.requiredUntil() && !j.bookedSince(by-time.Minute) {
+				w.violation(by, "the message %s had not started %s by %s, although that had room", m.Key, j.name, moment(by))
+			}
+		}
+	}
+}
+
+func (j *job) bookedSince(at time.Duration) bool {
+	return j.bookings != nil && j.bookings[len(j.bookings)-1].at >= at
+}
+
+// watches reports whether a member watches the triggers of a job in the end.
+func (t *checker) watches(m Member, v *version) bool {
+	return t.InCore(m.Name) && t.suits(m, v, t.orEnd()) && t.pausedBetween(m.coveredBy, 0, t.End) == nil
+}
+
+// checkFile checks that a file is booked at most once, or once by each member for a job that runs on all, and only when it is
+// complete. If it is required, that must be within some time of a calm cluster.
+func (w *timekeeping) checkFile(j *job, f File, required bool, within time.Duration) {
+	w.checks++
+	var by []string
+	deleted := cmp.Or(max(f.Deleted, 0), w.End)
+	next := slices.IndexFunc(w.Files, func(o File) bool { return o.Path == f.Path && o.Begun > f.Begun })
+	for _, b := range j.bookings {
+		if b.request.GetSource() != f.Path || !slices.Contains(f.Members, b.request.GetMember()) || b.wrote < f.Begun || next >= 0 && b.at > w.Files[next].Begun {
+			continue
+		}
+		each := b.version.def.Targets == orrery.TargetsAll
+		rewritten := slices.ContainsFunc(w.Files, func(o File) bool { return o.Path == f.Path && o.Begun < f.Begun }) // it may be the former one's
+		if !rewritten && (f.Complete < 0 || b.at < f.Complete || len(by) > 0 && (!each || slices.Contains(by, b.request.GetMember()))) {
+			w.violation(b.at, "%s started %s at %s, before it was complete or for the second time", f.Path, j.name, moment(b.at))
+		}
+		by = append(by, b.request.GetMember())
+	}
+	if limit := w.excused.calm(f.Complete, within); required && by == nil && limit < min(deleted, w.requiredUntil()) {
+		w.violation(limit, "%s was complete at %s, but had not started %s by %s", f.Path, moment(f.Complete), j.name, moment(limit))
+	}
+}

@@ -1,0 +1,128 @@
+package promise
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// uses returns how much of a resource an attempt of an execution takes.
+func (x *execution) uses(name string) int64 {
+	if name == orrery.ResourceSlots {
+		return max(1, x.version.def.Uses[name])
+	}
+	return x.version.def.Uses[name]
+}
+
+// has returns how much of a resource a member has.
+func (m Member) has(name string) int64 {
+	if name == orrery.ResourceSlots && m.Slots == 0 {
+		return never
+	} else if name == orrery.ResourceSlots {
+		return int64(m.Slots)
+	}
+	return m.Resources[name]
+}
+
+// suits reports whether a member matches a job, and has enough of all that is not the cluster's.
+func (t *checker) suits(m Member, v *version, p point) bool {
+	for name, n := range v.def.Uses {
+		if _, ofCluster := t.ledger().catalogAt(p).capacities[name]; !ofCluster && n > m.has(name) {
+			return false
+		}
+	}
+	return v.def.Placement(v.config).Matches(m.Tags)
+}
+
+// withinCapacity checks the processes that really ran together. They never use more than a member has, nor more than
+// the cluster had when any of them was assigned. A lost attempt that may finish no longer counts.
+func withinCapacity(t *checker) {
+	l := t.ledger()
+	if !slices.ContainsFunc(l.executions, func(x *execution) bool { return x.version != nil && len(x.version.def.Uses) > 0 }) {
+		return
+	}
+	var running []*Process
+	for i := range t.Processes {
+		p, a := &t.Processes[i], l.assignmentOf(&t.Processes[i])
+		if a == nil || a.x.version == nil {
+			continue
+		}
+		running = append(slices.DeleteFunc(running, func(o *Process) bool { return o.until() <= p.Started || t.mayOverlap(o, p.Started) }), p)
+		for _, name := range slices.Sorted(maps.Keys(a.x.version.def.Uses)) {
+			capacity, ofCluster := l.catalogAt(a.assigned).capacities[name]
+			used, where, counted := int64(0), "the cluster", map[*execution]bool{}
+			if !ofCluster {
+				capacity, where = t.member(p.Member).has(name), p.Member
+			}
+			for _, o := range running {
+				b := l.assignmentOf(o)
+				if n := b.x.uses(name); n > 0 && ofCluster && !counted[b.x] {
+					used, capacity, counted[b.x] = used+n, max(capacity, l.catalogAt(b.assigned).capacities[name]), true
+				} else if !ofCluster && o.Member == p.Member && !t.lostBy(o, p.Started) {
+					used += n
+				}
+			}
+			if t.checks++; used > capacity && t.covers(p.Job) {
+				t.violation(p.Started, "when attempt %v of %s started at %s, processes used %d of %s; %s has %d", p.Attempt, p.Job, moment(p.Started), used, name, where, capacity)
+			}
+		}
+	}
+}
+
+// inTurn checks that no run overtakes one that waits for the same job's resources, or for the only thing that it lacks.
+func inTurn(t *checker) {
+	const notice = 2 * time.Second // for the leader to learn of a run, or to repeat an assignment
+	l, w := t.ledger(), newTimekeeping(t)
+	for _, x := range l.executions {
+		if x.version == nil || len(x.version.def.Uses) == 0 || !x.permitted.happened() || x.pinned || x.source().GetMember() != "" || !t.covers(x.job.name) {
+			continue
+		}
+		t.checks++
+		served := t.orEnd(x.firstAssigned(), x.cancelled, x.closed)
+		for _, y := range l.executions {
+			begun := y.firstAssigned()
+			if begun.happened() && later(x.permitted, x.released).at+notice < begun.wrote && begun.at+notice < served.at && y.version != nil && !y.pinned && x.ahead(y) &&
+				(y.version == x.version && y.source().GetMember() == "" || !w.excused.touch(begun.wrote, begun.at) && t.competes(x, y, begun)) {
+				t.violation(begun.at, "execution %d of %s got resources at %s, although execution %d of %s came first and had waited since %s",
+					y.id, y.job.name, moment(begun.at), x.id, x.job.name, moment(x.permitted.at))
+				break
+			}
+		}
+	}
+}
+
+// firstAssigned returns when an execution first got a member.
+func (x *execution) firstAssigned() (first point) {
+	for _, a := range slices.Concat(x.attempts, x.withdrawn) {
+		if a.assigned.before(first) {
+			first = a.assigned
+		}
+	}
+	return first
+}
+
+// ahead reports whether x is served before y: backfills last, then by priority, then by age.
+func (x *execution) ahead(y *execution) bool {
+	if p, q := x.version.def.Priority, y.version.def.Priority; x.ofBackfill() != y.ofBackfill() {
+		return y.ofBackfill()
+	} else if p != q && !x.ofBackfill() {
+		return p > q
+	}
+	return x.id < y.id
+}
+
+// competes reports whether y takes some of the only thing that x can lack: a resource of the cluster while a member has room, or
+// one of the only member that suits it.
+func (t *checker) competes(x, y *execution, p point) bool {
+	names := slices.Collect(maps.Keys(x.version.def.Uses))
+	members := slices.DeleteFunc(slices.Clone(t.Members), func(m Member) bool { return !t.suits(m, x.version, p) })
+	if len(names) > 1 || y.uses(names[0]) == 0 || x.onSeveral() || len(members) == 0 || t.pausedBetween(members[0].coveredBy, p.at-time.Minute, p.at) != nil {
+		return false
+	}
+	if capacity, ofCluster := t.ledger().catalogAt(p).capacities[names[0]]; ofCluster {
+		return x.uses(names[0]) <= capacity && members[0].Slots == 0
+	}
+	return len(members) == 1 && slices.Contains(y.chosen, members[0].Name) && y.placement.Targets != orrery.TargetsAll
+}
