@@ -284,11 +284,11 @@ func full(h *promise.History, m promise.Member) spans {
 	return overlapping(ran, m.Slots)
 }
 
-// free returns when at least n of some members had room, while the cluster worked.
-func (c *cluster) free(members []string, n int) spans {
+// free returns when at least n of some members had room, while the cluster worked. Each may lack resources at times.
+func (c *cluster) free(members []string, n int, lacking map[string]spans) spans {
 	var room []span
 	for _, m := range members {
-		room = append(room, c.available[m]...)
+		room = append(room, c.available[m].without(lacking[m])...)
 	}
 	return overlapping(room, n).within(c.works)
 }

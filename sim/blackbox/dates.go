@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -25,8 +24,8 @@ func (j *judge) backfills(job *job) (all []work) {
 		if !ok || !done(r) || !slices.Contains(b.GetNames(), job.name) || job.Everywhere || j.timeWrong(r.Sent-settle, r.Answered) {
 			continue
 		}
-		from, to := orrery.Date(b.GetFromDate()).String(), orrery.Date(b.GetToDate()).String()
-		first, _ := time.Parse(time.DateOnly, from)
+		first := time.Time{}.AddDate(0, 0, int(b.GetFromDate())-1) // dates count from 0001-01-01
+		from, to := first.Format(time.DateOnly), first.AddDate(0, 0, int(b.GetToDate()-b.GetFromDate())).Format(time.DateOnly)
 		for _, due := range c.between(first.AddDate(0, 0, -2), start.Add(r.Sent-slack), job.zone, false, func(t time.Time) bool {
 			if date := job.dateOf(t); date < from || date > to {
 				return false
@@ -38,7 +37,9 @@ func (j *judge) backfills(job *job) (all []work) {
 			if at := due.Sub(start); job.StartsAt == 0 || at >= job.StartsAt {
 				all = append(all, work{
 					what: fmt.Sprintf("the backfill for %s", due.Format(time.DateTime)), at: r.Answered, on: job.on, date: job.dateOf(due), backfill: true,
-					is: func(p *promise.Process) bool { return p.Backfill && p.Due == at && p.Started >= r.Sent },
+					is: func(p *promise.Process) bool {
+						return causedBy(p, "backfill") && p.Due == at && p.Started >= r.Sent
+					},
 				})
 			}
 		}
@@ -48,15 +49,15 @@ func (j *judge) backfills(job *job) (all []work) {
 
 // ofBackfill reports whether a process belongs to a backfill, or to a chain after one.
 func (j *judge) ofBackfill(p *promise.Process) bool {
-	return j.past[p.Attempt.Execution]
+	return j.past[uint64(p.Attempt.Execution)]
 }
 
 // pastExecutions returns the executions of backfills and of the chains after them.
-func pastExecutions(h *promise.History) map[orrery.ExecutionID]bool {
-	past := map[orrery.ExecutionID]bool{}
+func pastExecutions(h *promise.History) map[uint64]bool {
+	past := map[uint64]bool{}
 	for _, p := range h.Processes {
-		if p.Backfill || slices.ContainsFunc(p.Parents, func(id orrery.ExecutionID) bool { return past[id] }) {
-			past[p.Attempt.Execution] = true
+		if causedBy(&p, "backfill") || len(p.Parents) > 0 && past[uint64(p.Parents[0])] {
+			past[uint64(p.Attempt.Execution)] = true
 		}
 	}
 	return past
@@ -120,9 +121,9 @@ func (j *judge) satisfied(need scenario.Need, other *job, w work) spans {
 }
 
 // freed returns the earliest time at which the execution of a first process can have stopped waiting for other jobs,
-// or for its turn in a backfill.
+// or for its turn.
 func (j *judge) freed(job *job, first *promise.Process) time.Duration {
-	if j.ofBackfill(first) {
+	if j.ofBackfill(first) || causedBy(first, "booking", "repair") {
 		return first.Started
 	}
 	from := cmp.Or(j.created(first), first.Started)

@@ -8,14 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// edition is a calendar or a pause as one request wrote it. While requests are under way, several may be in force.
+// edition is a definition as one request wrote it. While requests are under way, several may be in force.
 type edition struct {
-	*orrerypb.Named
+	scenario.Definition
 	may, sure span               // when it may have been in force, and when it certainly was
 	resumes   []*promise.Request // that came after it
 }
@@ -29,10 +28,10 @@ func editionsOf(h *promise.History) (all editions) {
 		if w == nil || r.Answered >= 0 && !r.Doubtful && !done(r) {
 			continue
 		}
-		e := edition{Named: w.GetNamed(), may: span{r.Sent, forever}, sure: span{confirmed(r), forever}}
+		e := edition{Definition: definitionOf(r, h.Start), may: span{r.Sent, forever}, sure: span{confirmed(r), forever}}
 		for k := range all {
 			switch former := &all[k]; {
-			case former.GetKind() != e.GetKind() || former.GetName() != e.GetName() || former.may.to <= r.Sent:
+			case former.Kind != e.Kind || former.Name != e.Name || former.may.to <= r.Sent:
 			case w.GetResume():
 				former.resumes = append(former.resumes, r)
 			case former.sure.from <= r.Sent:
@@ -48,6 +47,25 @@ func editionsOf(h *promise.History) (all editions) {
 	return all
 }
 
+// definitionOf returns the definition in a request.
+func definitionOf(r *promise.Request, start time.Time) scenario.Definition {
+	n := r.Request.GetWriteNamed().GetNamed()
+	p := n.GetPause()
+	d := scenario.Definition{
+		Kind: scenario.DefinitionKind(n.GetKind()), Name: n.GetName(), Dates: n.GetDates(), Capacity: int(n.GetCapacity()),
+		From: max(0, time.Unix(0, p.GetFromNs()).Sub(start)), Until: forever, Cron: p.GetSchedule(), For: time.Duration(p.GetForNs()), Zone: p.GetTimezone(),
+		Days: scenario.Days{Only: p.GetDays().GetOnly(), Except: p.GetDays().GetExcept(), Instead: []scenario.Shift{"", scenario.Next, scenario.Previous}[p.GetDays().GetInstead()]},
+		Jobs: p.GetJobs(), Scope: p.GetScope(), Missed: []scenario.Misfire{"", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip}[p.GetMissed()],
+	}
+	if p.GetUntilNs() != 0 {
+		d.Until = time.Unix(0, p.GetUntilNs()).Sub(start)
+	}
+	for key, value := range p.GetMembers() {
+		d.Members = append(d.Members, scenario.Place{Key: key, Value: value})
+	}
+	return d
+}
+
 // confirmed returns when a client learned that its request was carried out, or forever.
 func confirmed(r *promise.Request) time.Duration {
 	if r.Answered < 0 || r.Response.GetAnswer().GetCode() != "" {
@@ -59,9 +77,9 @@ func confirmed(r *promise.Request) time.Duration {
 // entries replaces the names of calendars by their dates at a time. known is false if one may have been edited then.
 func (es editions) entries(names []string, at time.Duration) (all []string, known bool) {
 	for _, name := range names {
-		named := func(e edition) bool { return e.GetKind() == string(scenario.KindCalendar) && e.GetName() == name }
+		named := func(e edition) bool { return e.Kind == scenario.KindCalendar && e.Name == name }
 		if i := slices.IndexFunc(es, func(e edition) bool { return named(e) && e.sure.from <= at && at+spare < e.sure.to }); i >= 0 {
-			all = append(all, es[i].GetDates()...)
+			all = append(all, es[i].Dates...)
 		} else if slices.ContainsFunc(es, named) {
 			return nil, false
 		} else {
@@ -112,14 +130,8 @@ func lists(entry string, day time.Time) bool {
 
 // windows returns the windows of a pause, as far as no resume has certainly ended them.
 func (es editions) windows(e edition, h *promise.History, zone *time.Location) (all spans) {
-	p := e.GetPause()
-	whole := span{max(0, time.Unix(0, p.GetFromNs()).Sub(h.Start)), forever}
-	if p.GetUntilNs() != 0 {
-		whole.to = time.Unix(0, p.GetUntilNs()).Sub(h.Start)
-	}
-	windows, lasts := []span{{0, forever}}, time.Duration(p.GetForNs())
-	if c, ok := readCron(p.GetSchedule()); ok {
-		days := scenario.Days{Only: p.GetDays().GetOnly(), Except: p.GetDays().GetExcept(), Instead: []scenario.Shift{"", scenario.Next, scenario.Previous}[p.GetDays().GetInstead()]}
+	windows, lasts, days := []span{{0, forever}}, e.For, e.Days
+	if c, ok := readCron(e.Cron); ok {
 		windows = nil
 		for _, start := range c.between(h.Start.Add(-lasts), h.Start.Add(h.End), zone, true, func(t time.Time) bool {
 			at := max(t.Sub(h.Start), e.sure.from)
@@ -137,54 +149,47 @@ func (es editions) windows(e edition, h *promise.History, zone *time.Location) (
 			}
 		}
 	}
-	return join(windows).within(spans{whole})
+	return join(windows).within(spans{{e.From, e.Until}})
 }
 
 // pausing is what pauses may do to a job or a member.
 type pausing struct {
 	held    spans // it may be in a pause
 	dropped spans // what is due then may be skipped, by missed
-	kept    spans // it certainly is caught up, by missed
+	kept    spans // missed certainly replaces the job's misfire
 	all     spans // each due time may be caught up
 }
 
 // pausing returns the effects of the pauses that covers selects.
-func (es editions) pausing(h *promise.History, zone func(string) *time.Location, covers func(*orrerypb.Pause) bool) (p pausing) {
-	const all, once, skip = 1, 2, 3 // values of missed
+func (es editions) pausing(h *promise.History, zone func(string) *time.Location, covers func(edition) bool) (p pausing) {
 	for _, e := range es {
-		if e.GetPause() == nil || !covers(e.GetPause()) {
+		if e.Kind != scenario.KindPause || !covers(e) {
 			continue
 		}
-		windows, missed := es.windows(e, h, zone(e.GetPause().GetTimezone())), []uint32{e.GetPause().GetMissed()}
+		windows, missed := es.windows(e, h, zone(e.Zone)), []scenario.Misfire{e.Missed}
 		for _, r := range e.resumes {
-			missed = append(missed, r.Request.GetWriteNamed().GetNamed().GetPause().GetMissed())
+			missed = append(missed, definitionOf(r, h.Start).Missed)
 		}
 		p.held = join(append(p.held, windows.within(spans{e.may})...))
-		if slices.Contains(missed, skip) {
+		if slices.Contains(missed, scenario.MisfireSkip) {
 			p.dropped = join(append(p.dropped, windows...))
 		}
-		if slices.Contains(missed, all) {
+		if slices.Contains(missed, scenario.MisfireAll) {
 			p.all = join(append(p.all, windows...))
 		}
-		if (missed[0] == all || missed[0] == once) && e.sure.to == forever {
+		if e.Missed != "" && e.sure.to == forever {
 			p.kept = join(append(p.kept, windows.within(spans{e.sure})...))
 		}
 	}
 	return p
 }
 
-func (j *job) coveredBy(p *orrerypb.Pause) bool {
-	named := slices.ContainsFunc(p.GetJobs(), func(pattern string) bool { ok, _ := path.Match(pattern, j.name); return ok })
-	return len(p.GetMembers()) == 0 && (len(p.GetJobs()) == 0 || named) && cmp.Or(p.GetScope(), j.Scope) == j.Scope
+func (j *job) coveredBy(e edition) bool {
+	named := slices.ContainsFunc(e.Jobs, func(pattern string) bool { ok, _ := path.Match(pattern, j.name); return ok })
+	return len(e.Members) == 0 && (len(e.Jobs) == 0 || named) && cmp.Or(e.Scope, j.Scope) == j.Scope
 }
 
 // coversMember selects the pauses of a member.
-func coversMember(m promise.Member) func(*orrerypb.Pause) bool {
-	return func(p *orrerypb.Pause) bool {
-		var wanted job
-		for key, value := range p.GetMembers() {
-			wanted.On = append(wanted.On, scenario.Place{Key: key, Value: value})
-		}
-		return len(wanted.On) > 0 && wanted.matches(m)
-	}
+func coversMember(m promise.Member) func(edition) bool {
+	return func(e edition) bool { return len(e.Members) > 0 && (&job{Job: scenario.Job{On: e.Members}}).matches(m) }
 }

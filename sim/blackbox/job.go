@@ -25,10 +25,12 @@ type job struct {
 	processes []*promise.Process
 	pausing
 
-	occupied spans         // when it could not start another execution
-	today    spans         // likewise, without backfills
-	past     spans         // when a run of a backfill was open
-	doubtful time.Duration // until when an execution may be open of which nobody saw a process
+	occupied  spans            // when it could not start another execution
+	today     spans            // likewise, without backfills
+	past      spans            // when a run of a backfill was open
+	lacking   spans            // when it may lack a resource of the cluster
+	lackingOn map[string]spans // likewise, by member
+	doubtful  time.Duration    // until when an execution may be open of which nobody saw a process
 }
 
 func jobsOf(s *scenario.Scenario, h *promise.History, es editions, zone func(string) *time.Location) (jobs []*job) {
@@ -38,7 +40,7 @@ func jobsOf(s *scenario.Scenario, h *promise.History, es editions, zone func(str
 		for _, name := range text.Names() {
 			j := &job{Job: text, name: name, zone: zone(text.Zone)}
 			for _, m := range h.Members {
-				if j.matches(m) {
+				if j.matches(m) && j.fits(m, es) {
 					j.on = append(j.on, m.Name)
 				}
 			}
@@ -182,6 +184,16 @@ func (j *job) leftOutOnce(member string, due time.Duration) bool {
 	}
 	earlier, _ := slices.BinarySearch(j.dues, due-settle)
 	return leftOut(due) && (earlier == 0 || !leftOut(j.dues[earlier-1]))
+}
+
+// causedBy reports whether a process was given one of some causes.
+func causedBy(p *promise.Process, causes ...string) bool {
+	return slices.Contains(causes, p.Cause.String())
+}
+
+// onSchedule reports whether a process runs for a due time that has just come, or was missed.
+func onSchedule(p *promise.Process) bool {
+	return p.Due != 0 && causedBy(p, "scheduled", "catch_up")
 }
 
 // first returns the first process of the execution that a process belongs to.

@@ -64,7 +64,7 @@ func (j *judge) timeWrong(from, to time.Duration) bool {
 // created returns the earliest time at which the execution of a process can have been created.
 func (j *judge) created(p *promise.Process) time.Duration {
 	for _, r := range j.history.Requests {
-		if manual(&r) != nil && r.Response.GetAnswer().GetExecution() == uint64(p.Attempt.Execution) {
+		if manual(&r) != "" && r.Response.GetAnswer().GetExecution() == uint64(p.Attempt.Execution) {
 			return r.Sent
 		}
 	}
@@ -74,14 +74,14 @@ func (j *judge) created(p *promise.Process) time.Duration {
 // tooLate judges the first process of a scheduled execution. It must not start after start_deadline. A missed due
 // time is caught up only if few enough later ones were missed too; then it waits for a member like any other.
 func (j *judge) tooLate(job *job, p *promise.Process) {
-	if p.Due == 0 || p.Backfill || p.Attempt.N > 1 || j.absence(job.on, p.Due, p.Started) > 0 || j.timeWrong(p.Due, p.Started) {
+	if !onSchedule(p) || p.Attempt.N > 1 || j.absence(job.on, p.Due, p.Started) > 0 || j.timeWrong(p.Due, p.Started) {
 		return // the order may have been on its way to a member that was away, or nobody knew the time
 	}
 	if job.StartDeadline > 0 && p.Started-p.Due > job.StartDeadline+slack {
 		j.breach(p.Started, "%s: attempt %v began %v after it was due, but its start deadline is %v", job.name, p.Attempt, p.Started-p.Due, job.StartDeadline)
 	}
-	if job.Everywhere && j.full[p.Member].touch(p.Due, p.Started) || len(job.WaitsFor) > 0 {
-		return // it may have been fired in time, and waited for a slot of its member or for other jobs
+	if job.Everywhere && j.full[p.Member].touch(p.Due, p.Started) || len(job.WaitsFor) > 0 || job.lacking.touch(p.Due, p.Started) {
+		return // it may have been fired in time, and waited for a slot of its member, for other jobs or for resources
 	}
 	made := 1
 	switch {
@@ -118,12 +118,12 @@ func (j *judge) turns(high, low *job) {
 		for _, need := range high.WaitsFor {
 			from = max(from, j.satisfied(need, j.named(need.Job), work{date: w.Date.String()}).clock(w.Due, slack))
 		}
-		if w.Due == 0 || w.Backfill || w.Attempt.N > 1 || from >= to || !j.works.cover(w.Due, w.Started) || j.absence(high.on, w.Due, w.Started) > 0 {
+		if !onSchedule(w) || w.Attempt.N > 1 || from >= to || !j.works.cover(w.Due, w.Started) || j.absence(high.on, w.Due, w.Started) > 0 {
 			continue
 		}
-		waited := spans{{from, to}}.without(j.paused).without(high.held).without(j.catchingUp(high, w.Due))
+		waited := spans{{from, to}}.without(j.paused).without(high.held).without(high.lacking).without(j.catchingUp(high, w.Due))
 		for _, p := range low.processes {
-			if p.Attempt.N == 1 && waited.touch(p.Started, p.Started) && slices.Contains(high.on, p.Member) {
+			if p.Attempt.N == 1 && waited.touch(p.Started, p.Started) && (high.Uses == nil || !high.lackingOn[p.Member].touch(p.Started-spare, p.Started)) && slices.Contains(high.on, p.Member) {
 				j.breach(p.Started, "%s: attempt %v, with priority %d, began on %s while %s, with priority %d, waited for a member from %s to %s",
 					low.name, p.Attempt, low.Priority, p.Member, high.name, high.Priority, promise.Moment(w.Due), promise.Moment(w.Started))
 			}

@@ -115,7 +115,7 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 		if r == nil {
 			r = &run{id: id, job: p.Job, since: -1}
 			byID[r.id], runs = r, append(runs, r)
-			if p.Due > 0 && !p.Backfill {
+			if p.Due > 0 && (onSchedule(p) || causedBy(p, "booking")) {
 				r.since = p.Due
 			}
 			for _, parent := range p.Parents {
@@ -127,7 +127,7 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 		r.processes = append(r.processes, p)
 	}
 	for _, r := range h.Requests {
-		if run := byID[r.Response.GetAnswer().GetExecution()]; run != nil && manual(&r) != nil && done(&r) {
+		if run := byID[r.Response.GetAnswer().GetExecution()]; run != nil && manual(&r) != "" && done(&r) {
 			run.since = r.Answered
 		}
 	}

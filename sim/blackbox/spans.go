@@ -97,13 +97,28 @@ func (s spans) touch(from, to time.Duration) bool {
 
 // overlapping returns when at least n of the given periods run at once.
 func overlapping(all []span, n int) spans {
+	loads := make([]load, len(all))
+	for i, s := range all {
+		loads[i] = load{s, 1}
+	}
+	return loaded(loads, n)
+}
+
+// load is an amount that is in use for a period.
+type load struct {
+	span
+	amount int
+}
+
+// loaded returns when the amounts add up to at least n.
+func loaded(all []load, n int) spans {
 	type edge struct {
 		at time.Duration
 		by int
 	}
 	var changes []edge
 	for _, s := range all {
-		changes = append(changes, edge{s.from, 1}, edge{s.to, -1})
+		changes = append(changes, edge{s.from, s.amount}, edge{s.to, -s.amount})
 	}
 	slices.SortFunc(changes, func(a, b edge) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(b.by, a.by)) })
 	var found []span

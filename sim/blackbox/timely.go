@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -35,6 +34,7 @@ func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone 
 	for _, job := range j.jobs {
 		job.occupied = j.occupied(job, func(*promise.Process) bool { return true })
 		job.today = j.occupied(job, func(p *promise.Process) bool { return !j.ofBackfill(p) })
+		job.lacking, job.lackingOn = j.contest(job)
 		job.past = join(j.executions(job, j.ofBackfill))
 		j.limits(job)
 		for _, other := range j.jobs {
@@ -54,6 +54,10 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 	local := func(name string) *time.Location { return zone(cmp.Or(name, s.Zone)) }
 	j.editions, j.past, j.off = editionsOf(h), pastExecutions(h), map[string]spans{}
 	j.jobs = jobsOf(s, h, j.editions, local)
+	for _, job := range j.jobs {
+		job.held = join(append(job.held, j.failing(job)...))
+		j.usesResources = j.usesResources || job.Uses != nil
+	}
 	for _, m := range h.Members {
 		j.off[m.Name] = j.editions.pausing(h, local, coversMember(m)).held
 		j.available[m.Name] = j.available[m.Name].without(j.off[m.Name])
@@ -63,17 +67,18 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 
 type judge struct {
 	*cluster
-	history  *promise.History
-	settings scenario.Cluster
-	limit    time.Duration
-	former   bool  // members may run the previous release, where due times wait for a member
-	divided  bool  // members with the new secret do not hear those with the old one
-	paused   spans // the scheduler, by its users
-	cancels  []cancel
-	jobs     []*job
-	editions editions
-	off      map[string]spans            // by member: it may be in a pause
-	past     map[orrery.ExecutionID]bool // see pastExecutions
+	history       *promise.History
+	settings      scenario.Cluster
+	limit         time.Duration
+	former        bool  // members may run the previous release, where due times wait for a member
+	divided       bool  // members with the new secret do not hear those with the old one
+	paused        spans // the scheduler, by its users
+	cancels       []cancel
+	jobs          []*job
+	editions      editions
+	usesResources bool
+	off           map[string]spans // by member: it may be in a pause
+	past          map[uint64]bool  // see pastExecutions
 
 	judged int
 	found  []promise.Evidence
@@ -86,6 +91,8 @@ type work struct {
 	since     time.Duration // since when it may have been given to a member; 0: at
 	on        []string      // the members that may run it
 	scheduled bool          // by the calendar: it can be paused, and missed
+	booked    bool          // it can be paused, and is neither missed nor skipped
+	serial    bool          // it takes turns with catch-ups and repairs, and is not skipped
 	backfill  bool          // it takes turns with the other runs of backfills
 	date      string        // that it is for; "": it waits for no other job
 	ready     spans         // when the jobs that it waits for had ended; nil: there are none
@@ -103,8 +110,11 @@ func (j *judge) expect(job *job, w work) {
 	if w.scheduled && j.timeWrong(w.at-settle, w.at) {
 		return // by a wrong clock, it was due before
 	}
-	open := j.free(w.on, job.places()).without(job.occupied)
-	if w.scheduled {
+	open := j.free(w.on, job.places(), job.lackingOn).without(job.occupied).without(job.lacking)
+	if w.serial {
+		open = open.without(j.catchingUp(job, forever))
+	}
+	if w.scheduled || w.booked {
 		open = open.without(j.paused).without(job.held)
 	}
 	if w.backfill {
@@ -119,7 +129,7 @@ func (j *judge) expect(job *job, w work) {
 	if w.ready != nil {
 		entered = since // or at any time after that
 	}
-	if (job.atOnce() > 0 || w.backfill) && w.at < job.doubtful || job.skips() && !w.backfill && job.today.touch(entered-spare, w.at-1) {
+	if (job.atOnce() > 0 || w.backfill) && w.at < job.doubtful || job.skips() && !w.backfill && !w.booked && !w.serial && job.today.touch(entered-spare, w.at-1) {
 		return // an earlier execution was open
 	}
 	missed := func() bool { return w.scheduled && (late-w.at >= j.misfireAfter() || job.held.touch(w.at, w.at)) }
@@ -183,6 +193,15 @@ func (j *judge) misfireAfter() time.Duration { return cmp.Or(j.settings.MisfireA
 
 func (j *judge) lostAfter() time.Duration { return cmp.Or(j.settings.LostAfter, 30*time.Second) }
 
+// lostWithin returns how soon a member that is away counts as lost. One that can send but not receive is granted leases for
+// lost_after, and the last of them must run out.
+func (j *judge) lostWithin(member string) time.Duration {
+	if slices.ContainsFunc(j.history.Faults, func(f promise.Fault) bool { return f.Verb == "clog" && slices.Contains(f.Others, member) }) {
+		return 2*j.lostAfter() + settle
+	}
+	return j.lostAfter() + settle
+}
+
 // reported returns when the cluster must know that a process ended: its member can report it, or counts as lost.
 func (j *judge) reported(p *promise.Process) time.Duration {
 	if p.Ended < 0 {
@@ -199,10 +218,10 @@ func (j *judge) occupied(job *job, counts func(*promise.Process) bool) spans {
 	return overlapping(j.executions(job, counts), job.atOnce())
 }
 
-// catchingUp returns when catch-up runs for due times before a given one were open. They run one at a time.
+// catchingUp returns when repairs, or catch-up runs for due times before a given one, were open. They run one at a time.
 func (j *judge) catchingUp(job *job, due time.Duration) spans {
 	return join(j.executions(job, func(p *promise.Process) bool {
-		return 0 < p.Due && p.Due < due && !p.Backfill && (job.first(p).Started-p.Due >= j.misfireAfter() || job.held.touch(p.Due, p.Due))
+		return causedBy(p, "repair") || 0 < p.Due && p.Due < due && onSchedule(p) && (job.first(p).Started-p.Due >= j.misfireAfter() || job.held.touch(p.Due, p.Due))
 	}))
 }
 
@@ -259,7 +278,7 @@ func (j *judge) awaited(job *job, first *promise.Process) []span {
 // that works can declare a member lost, after one unbroken absence. A member whose slots are all busy is not absent.
 func (j *judge) turn(member string, from time.Duration) time.Duration {
 	absent := j.works.without(j.reachable[member]).without(j.full[member]).within(spans{{from, forever}})
-	return min(j.available[member].clock(from, j.limit), absent.after(j.lostAfter()+settle).clock(from, 0))
+	return min(j.available[member].clock(from, j.limit), absent.after(j.lostWithin(member)).clock(from, 0))
 }
 
 // pauses returns when the scheduler may have been paused by its users.

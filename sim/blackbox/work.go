@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -14,7 +13,7 @@ import (
 // scheduled lists what the job's schedule makes due.
 func (j *job) scheduled(h *promise.History) (all []work) {
 	for _, due := range j.dues {
-		w := work{what: "due at " + promise.Moment(due), at: due, on: j.on, scheduled: true, is: func(p *promise.Process) bool { return p.Due == due && !p.Backfill }}
+		w := work{what: "due at " + promise.Moment(due), at: due, on: j.on, scheduled: true, is: func(p *promise.Process) bool { return p.Due == due && onSchedule(p) }}
 		if len(j.WaitsFor) > 0 {
 			w.date = j.dateOf(h.Start.Add(due))
 		}
@@ -24,7 +23,7 @@ func (j *job) scheduled(h *promise.History) (all []work) {
 		}
 		for _, m := range j.on {
 			w.what, w.on = "due at "+promise.Moment(due)+" on "+m, []string{m}
-			w.is = func(p *promise.Process) bool { return p.Due == due && !p.Backfill && p.Member == m }
+			w.is = func(p *promise.Process) bool { return p.Due == due && onSchedule(p) && p.Member == m }
 			all = append(all, w)
 		}
 	}
@@ -69,7 +68,7 @@ func (j *job) anchor(h *promise.History) time.Duration {
 	created := j.valid[0].from
 	unknown := slices.ContainsFunc(h.Clocks, func(c promise.Clock) bool { return c.At <= created && wrongClocks(h, c.At) })
 	for _, p := range j.processes {
-		if p.Backfill {
+		if !onSchedule(p) {
 			continue
 		}
 		if p.Due > 0 && unknown {
@@ -86,16 +85,16 @@ func (j *job) anchor(h *promise.History) time.Duration {
 	return created + j.Schedule.Every
 }
 
-// manual returns the request of a run by hand, or nil.
-func manual(r *promise.Request) *orrerypb.RunRequest {
-	return cmp.Or(r.Request.GetRun(), r.Request.GetRunForDate())
+// manual returns the job that a request runs by hand, or "".
+func manual(r *promise.Request) string {
+	return r.Request.GetRun().GetName() + r.Request.GetRunForDate().GetName()
 }
 
 // requested lists what clients ran by hand.
 func (j *job) requested(h *promise.History) (all []work) {
 	for i := range h.Requests {
 		r := &h.Requests[i]
-		if manual(r).GetName() != j.name || !done(r) || j.Everywhere {
+		if manual(r) != j.name || !done(r) || j.Everywhere {
 			continue
 		}
 		id := r.Response.GetAnswer().GetExecution()
@@ -125,7 +124,7 @@ func (j *judge) retried(job *job) (all []work) {
 		}
 		w := work{what: fmt.Sprintf("the attempt after %v", p.Attempt), at: j.reported(p) + job.backoff(p.Attempt.N), since: p.Ended, on: job.on, backfill: j.ofBackfill(p)}
 		others := slices.DeleteFunc(slices.Clone(job.on), func(m string) bool { return m == p.Member })
-		if job.Everywhere || job.places() > 1 || job.RetryOn == scenario.RetryOnSame || job.RetryOn == scenario.RetryOnDifferent && len(others) == 0 {
+		if job.Everywhere || job.places() > 1 || job.RetryOn == scenario.RetryOnSame || job.Watches != "" || job.RetryOn == scenario.RetryOnDifferent && len(others) == 0 {
 			w.on = []string{p.Member}
 		} else if job.RetryOn == scenario.RetryOnDifferent {
 			w.on = others
@@ -149,6 +148,9 @@ func (j *judge) chained(child *job) (all []work) {
 	for _, p := range parent.processes {
 		if parent.Compat == scenario.CompatDkron && need.On == scenario.OnSuccess && p.Attempt.N > 1 {
 			continue // for Dkron, a success after a retry is a partial failure
+		}
+		if !child.resolves(p) || causedBy(p, "repair") && need.On != scenario.OnSuccess {
+			continue // it fails without a process, or has run before the repair
 		}
 		if !j.endsAs(parent, p, need.On) || p.Ended < child.StartsAt+settle || child.Expires > 0 && p.Ended >= child.Expires-settle {
 			continue
@@ -177,6 +179,6 @@ func (j *judge) endsAs(job *job, p *promise.Process, on scenario.Condition) bool
 
 // workOf lists everything that a job has to start, apart from retries.
 func (j *judge) workOf(job *job) []work {
-	all := slices.Concat(job.scheduled(j.history), job.requested(j.history), j.backfills(job), j.chained(job))
+	all := slices.Concat(job.scheduled(j.history), job.requested(j.history), j.backfills(job), j.bookings(job), j.repairs(job), j.chained(job))
 	return j.afterWaits(job, all)
 }
