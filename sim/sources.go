@@ -51,7 +51,7 @@ type sourcesPort struct {
 
 type subscription struct {
 	trigger *orrerypb.WatchedTrigger
-	last    int // the index of the message that was delivered last
+	unacked int // the index of the message that waits for Ack; -1: none
 }
 
 // later calls f in the agent, after the time that a call takes.
@@ -89,7 +89,7 @@ func (p sourcesPort) Scan(ref uint64, pattern string) {
 }
 
 func (p sourcesPort) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {
-	p.open[ref] = &subscription{trigger: trigger}
+	p.open[ref] = &subscription{trigger: trigger, unacked: -1}
 	p.later(func() {
 		p.answer(actors.Listening{Ref: ref})
 		p.poll(ref)
@@ -102,15 +102,15 @@ func (p sourcesPort) poll(ref uint64) {
 	if s == nil {
 		return
 	}
-	s.last = slices.IndexFunc(messages, func(m promise.Message) bool {
+	s.unacked = slices.IndexFunc(messages, func(m promise.Message) bool {
 		_, acked := m.Acked[s.trigger.GetJob()]
 		return !acked && m.Topic == s.trigger.GetTrigger().GetOptions()["topic"]
 	})
-	if s.last < 0 {
+	if s.unacked < 0 {
 		p.later(func() { p.poll(ref) })
 		return
 	}
-	m := messages[s.last]
+	m := messages[s.unacked]
 	body, _ := json.Marshal(m.Values) // cannot fail for strings
 	values, err := wire.ToParams(s.trigger.GetParams()).Extract(body)
 	given := orrery.Given{Values: values}
@@ -126,10 +126,11 @@ func (p sourcesPort) poll(ref uint64) {
 
 func (p sourcesPort) Ack(ref uint64) {
 	s, w := p.open[ref], p.agent.member.world
-	if s == nil {
+	if s == nil || s.unacked < 0 {
 		return
 	}
-	acked := w.history.Messages[s.last].Acked
+	acked := w.history.Messages[s.unacked].Acked
+	s.unacked = -1
 	if _, known := acked[s.trigger.GetJob()]; !known && !p.rarely("ack-is-lost") {
 		acked[s.trigger.GetJob()] = w.now
 	}

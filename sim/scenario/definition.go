@@ -70,11 +70,6 @@ type Backfill struct {
 	LatestFirst bool
 }
 
-// UsesDates reports whether j has days, for-date, waits for or finish-by, which previous releases do not support.
-func (j Job) UsesDates() bool {
-	return len(j.Days.Only)+len(j.Days.Except)+len(j.WaitsFor) > 0 || j.ForDate != "" || j.FinishBy != ""
-}
-
 // define returns the reader of a line that begins with a kind of definition.
 func define(kind DefinitionKind) func(*parser, *line) {
 	return func(p *parser, l *line) { p.s.Definitions = append(p.s.Definitions, readDefinition(l, kind)) }

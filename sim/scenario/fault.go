@@ -124,7 +124,7 @@ type Step struct {
 	Date       string     // for StepRun, such as 2026-01-05; "": today
 	Definition Definition // for the verbs of definitions; to delete or resume, only Kind and Name, and Missed to resume
 	Backfill   Backfill   // for StepBackfill
-	Running    bool       // for StepCancelBackfill: it also cancels what runs
+	Running    bool       // for StepCancelBackfill: also the running executions
 
 	Values []Pair        // the parameters of a run or backfill, the results of a repair that is Done, or a message
 	Key    string        // for StepRun, which is a booking if it has Key or Due; for StepCancelBooking

@@ -23,7 +23,8 @@ const Settle = 2 * time.Second
 
 // NeedsUpgrade reports whether j has an option that previous releases do not support, other than compat.
 func (j Job) NeedsUpgrade() bool {
-	return j.UsesDates() || j.HasTriggers() || len(j.Params)+len(j.Results)+len(j.Uses)+j.PauseAfter > 0
+	return j.ForDate != "" || j.FinishBy != "" || j.PauseAfter > 0 || j.HasTriggers() ||
+		len(j.Days.Only)+len(j.Days.Except)+len(j.WaitsFor)+len(j.Params)+len(j.Results)+len(j.Uses) > 0
 }
 
 // HasTriggers reports whether files or messages start j.

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
@@ -80,17 +78,11 @@ func (c *client) try(m *live.Member, q question.Question) (*orrerypb.Response, e
 	return q.Answer(status, header, body)
 }
 
-// setUp writes the settings of the cluster and the definitions of the scenario. The newer ones are refused until all servers
-// are upgraded, so it repeats them.
+// setUp writes the settings, definitions and jobs of the scenario. All agents are of this release, so nothing waits for an upgrade.
 func (w *world) setUp() {
 	c := w.newClient("setup", 2*time.Second)
-	plain, newer := w.jobs.Setup(w.scenario, w.definition)
-	for _, r := range plain {
+	for _, r := range slices.Concat(w.jobs.Setup(w.scenario, w.definition)) {
 		c.ask(r, script.Patience)
-	}
-	for _, r := range newer {
-		for c.ask(proto.CloneOf(r), script.Patience).GetAnswer().GetCode() != "" && w.sleep(time.Second) && !w.isOver() {
-		}
 	}
 }
 
