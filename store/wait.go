@@ -104,7 +104,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 // missing returns the jobs that have not ended as the current wait_for of a job requires, on the
 // date of an execution. A backfill only counts its own jobs and its own ends.
 func (c *transaction) missing(j *job, x *execution) (names []string) {
-	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 || byHand(x) || c.s.knobs["ignore-wait-for"] {
+	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 || byHand(x) || x.Booking != "" || c.s.knobs["ignore-wait-for"] {
 		return nil
 	}
 	backfill := loadBackfill(c.t, x.Backfill)
@@ -135,7 +135,7 @@ func (c *transaction) missing(j *job, x *execution) (names []string) {
 
 // byHand reports whether a user asked for this very execution.
 func byHand(x *execution) bool {
-	return orrery.CauseKind(x.Cause) == orrery.CauseManual || x.Booking != "" || orrery.CauseKind(x.Cause) == orrery.CauseRepair
+	return orrery.CauseKind(x.Cause) == orrery.CauseManual || orrery.CauseKind(x.Cause) == orrery.CauseRepair
 }
 
 // await makes a new execution wait if its jobs have not ended, and reports whether it does. It
