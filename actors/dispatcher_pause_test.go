@@ -25,11 +25,26 @@ func TestAPausedMemberGetsNoWork(t *testing.T) {
 		k := working(t, orrery.Job{}, "m1", "m2")
 		k.knobs[knob] = knob != ""
 		k.pauseMember("m1", time.Minute)
+		k.give(MemberChanged{Member{Name: "m2", Incarnation: 1, Tags: map[string]string{}}})
 		k.trigger()
 		k.trigger()
 		if len(k.runs("m1")) != want || len(k.runs("m2")) != 2-want {
 			t.Errorf("knob %q: m1 got %v, m2 got %v", knob, k.runs("m1"), k.runs("m2"))
 		}
+	}
+}
+
+func TestAMemberWithUnknownTagsMayBePaused(t *testing.T) {
+	k := working(t, orrery.Job{}, "m1", "m2")
+	k.pauseMember("m1", time.Minute)
+	if k.trigger(); len(k.runs("m2")) > 0 {
+		t.Error("it got work before its tags were known")
+	}
+	k.give(MemberChanged{Member{Name: "m2", Incarnation: 1, Tags: map[string]string{}}})
+	h := k.heartbeat("m2")
+	h.Server = true
+	if k.give(h); !k.d.candidates()[1].Drains {
+		t.Error("a server that gossip does not know as one has lost its tags")
 	}
 }
 

@@ -94,9 +94,10 @@ func (d *Dispatcher) memberPauses(stamp time.Time) orrery.Pauses {
 	return d.catalog.MemberPauses(cmp.Or(stamp, now), now)
 }
 
-// paused reports whether one of the pauses covers a member.
+// paused reports whether one of the pauses covers a member, or may: gossip can lose its tags for a while.
 func (d *Dispatcher) paused(m *member, pauses orrery.Pauses) bool {
-	if len(pauses.OfMember(m.roster.Tags)) == 0 {
+	lost := m.roster.Tags == nil || m.server && !m.roster.Server
+	if len(pauses) == 0 || !lost && len(pauses.OfMember(m.roster.Tags)) == 0 {
 		return false
 	}
 	d.env.Emit(ProbeMemberPaused)

@@ -116,7 +116,10 @@ func TestARunThatLacksSeveralThingsIsOvertakenForAnHour(t *testing.T) {
 	k.end(a, true)
 	k.wantRunning(b, overtakes)
 	waits := k.use(amounts{"a": 1})
-	k.passing(overtakenFor, "m1", "m2")
+	for range overtakenFor / (10 * time.Second) {
+		k.passing(10*time.Second, "m1", "m2")
+		k.forget()
+	}
 	k.end(overtakes, true)
 	k.wantRunning(b)
 	k.end(b, true)

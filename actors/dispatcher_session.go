@@ -35,6 +35,7 @@ type member struct {
 	executors    []string
 	resources    map[string]int64
 	knowsParams  bool
+	server       bool   // by its heartbeats
 	applyVersion uint32 // version of Apply, for servers
 	clock        memberClock
 
@@ -203,7 +204,7 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	}
 	m.deadline = max(m.deadline, now+d.lostAfter())
 	m.capacity, m.executors = int(h.GetSlots())*processCost, h.GetExecutors()
-	m.applyVersion, m.bootID = h.GetApplyVersion(), h.GetBoot()
+	m.server, m.applyVersion, m.bootID = h.GetServer(), h.GetApplyVersion(), h.GetBoot()
 	d.reported(m, h)
 	m.clock.observe(h, now)
 	d.adoptTime(h)

@@ -197,6 +197,9 @@ func (p *player) assigned(e *orrerypb.Event) {
 	run := &orrerypb.RunAttempt{Attempt: e.GetAttempt(), Job: e.GetJob(), Uid: e.GetUid(), DueNs: e.GetDueNs(), Cause: e.GetCause()}
 	for _, x := range p.state.Executions([]orrery.ExecutionID{orrery.ExecutionID(e.GetExecution())}) {
 		run.Exclusive, run.Date = x.Definition.Job.Delivery == orrery.DeliveryExclusive, x.Execution.GetDate()
+		if values, err := store.ValuesOf(&x.Definition.Job, x.Execution); err == nil {
+			run.Params = wire.FromGiven(values.Given())
+		}
 	}
 	p.playback.runs[fence] = run
 }

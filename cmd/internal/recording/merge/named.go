@@ -18,11 +18,12 @@ func (w *writer) define(named *orrerypb.Named) {
 	w.s.Definitions = append(slices.DeleteFunc(w.s.Definitions, d.same), d.Definition)
 }
 
-// writeNamed adds a write of a definition. The first version of a calendar exists from the start, as jobs may.
+// writeNamed adds a write of a definition. The first version of a calendar or resource exists from the start, as jobs may.
 func (w *writer) writeNamed(step scenario.Step, write *orrerypb.WriteNamed) {
 	d := w.definition(write.GetNamed())
 	verbs := map[scenario.DefinitionKind][2]scenario.StepVerb{
 		scenario.KindCalendar: {scenario.StepPutCalendar, scenario.StepDeleteCalendar},
+		scenario.KindResource: {scenario.StepPutResource, scenario.StepDeleteResource},
 		scenario.KindPause:    {scenario.StepPutPause, scenario.StepDeletePause},
 	}[d.Kind]
 	switch step.Verb, step.Definition = verbs[0], d.Definition; {
@@ -44,7 +45,7 @@ func (d definition) same(other scenario.Definition) bool {
 }
 
 func (w *writer) definition(named *orrerypb.Named) definition {
-	d := scenario.Definition{Kind: scenario.DefinitionKind(named.GetKind()), Name: named.GetName(), Dates: named.GetDates()}
+	d := scenario.Definition{Kind: scenario.DefinitionKind(named.GetKind()), Name: named.GetName(), Dates: named.GetDates(), Capacity: int(named.GetCapacity())}
 	if d.Kind == scenario.KindCalendar && len(d.Dates) == 0 {
 		d.Dates = []string{"1970-01-01"} // a scenario has no empty calendars
 	}

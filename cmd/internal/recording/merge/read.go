@@ -273,7 +273,7 @@ func (r *Run) attemptBegun(l *Life, at time.Duration, e actors.AttemptBegun) {
 // ordered adds what a process was told. order is nil if no recording has it.
 func (p *process) ordered(order *orrerypb.RunAttempt) {
 	p.Exclusive, p.Date = order.GetExclusive(), orrery.Date(order.GetDate())
-	p.Backfill = orrery.CauseKind(order.GetCause()) == orrery.CauseBackfill
+	p.Cause, p.Params = orrery.CauseKind(order.GetCause()), order.GetParams().GetPlain()
 }
 
 func (r *Run) attemptEnded(l *Life, e actors.AttemptEnded) {
