@@ -16,16 +16,16 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
-// definitions holds the jobs, calendars and pauses read from files, with their positions.
+// definitions holds the jobs and other definitions read from files, with their positions.
 type definitions struct {
 	jobs   []definition.Definition
-	others []definition.Definition // calendars and pauses
+	others []definition.Definition // calendars, pauses and resources
 	empty  []string                // arguments that define no job, and blank files in folders
 
 	skipped []string // files in folders that are not job definitions
 }
 
-// each returns the calendars and pauses, and then the jobs.
+// each returns all definitions, the jobs last.
 func (all definitions) each() (each []*definition.Definition) {
 	for _, list := range [][]definition.Definition{all.others, all.jobs} {
 		for i := range list {
@@ -35,7 +35,7 @@ func (all definitions) each() (each []*definition.Definition) {
 	return each
 }
 
-// named returns the calendars and pauses.
+// named returns the definitions other than jobs.
 func (all definitions) named() (named []api.Named) {
 	for _, d := range all.others {
 		named = append(named, *d.Named)

@@ -42,6 +42,9 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 	case *api.DurationOrDefault:
 		*value = api.DurationOrDefault(rapid.Int64Range(0, 1e16).Draw(t, name))
 		return
+	case *api.Amount: // a number loses its leading zeros
+		*value = api.Amount(fmt.Sprint(rapid.Int64Min(0).Draw(t, name), rapid.SampledFrom([]string{"", "GB", " MiB"}).Draw(t, name)))
+		return
 	case *api.CountOrDefault:
 		*value = api.CountOrDefault(rapid.OneOf(rapid.Just(orrery.NoHistory), rapid.IntRange(0, 1<<31-1)).Draw(t, name)) // an explicit 0, or any number
 		return

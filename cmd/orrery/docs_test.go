@@ -72,19 +72,26 @@ func TestReferenceHasDefaults(t *testing.T) {
 
 func TestReleasedCommandsExist(t *testing.T) { released.Commands(t, rootCommand()) }
 
-// The definitions in time.md are valid together, and the first one moves a run as the page says.
-func TestTimeExamplesAreValid(t *testing.T) {
-	page, err := os.ReadFile("../../docs/time.md")
+// validExamples returns the definitions in a page of the docs, which must be valid together.
+func validExamples(t *testing.T, name string) (all string) {
+	page, err := os.ReadFile("../../docs/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var all string
 	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
 		all += "---\n" + block[1]
 	}
 	if stdout, stderr, code := run(t, all, "job", "validate", "-f", "-"); code != exitOK || !strings.Contains(stdout, "report") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
+	return all
+}
+
+func TestRunsExamplesAreValid(t *testing.T) { validExamples(t, "runs.md") }
+
+// The first example moves a run as the page says.
+func TestTimeExamplesAreValid(t *testing.T) {
+	all := validExamples(t, "time.md")
 	stdout, stderr, _ := run(t, all, "job", "next", "invoices", "-f", "-", "--after", "2027-05-01T00:00", "-n", "1")
 	if !strings.Contains(stdout, "Fri 2027-05-07 08:00") || !strings.Contains(stdout, "instead of Thu (Ascension)") {
 		t.Errorf("%s%s", stdout, stderr)

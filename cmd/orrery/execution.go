@@ -21,8 +21,9 @@ import (
 )
 
 func executionCommand() *cobra.Command {
-	return group("execution", "Inspect and cancel executions",
-		executionListCommand(), executionGetCommand(), executionWhyCommand(), executionLogsCommand(), executionCancelCommand(), executionWaitCommand())
+	return group("execution", "Inspect, cancel and repair executions",
+		executionListCommand(), executionGetCommand(), executionWhyCommand(), executionLogsCommand(), executionCancelCommand(), executionWaitCommand(),
+		executionRetryCommand(), executionDoneCommand())
 }
 
 func executionListCommand() *cobra.Command {
@@ -43,7 +44,7 @@ func executionListCommand() *cobra.Command {
 	f.StringVar(&l.query.State, "state", "", "filter by state, comma-separated: queued, running, backoff, cancelling, succeeded, failed, lost, cancelled, skipped")
 	f.StringVar(&l.query.Member, "member", "", "filter by the member that ran them")
 	f.StringVar(&l.query.Reason, "reason", "", "filter by the reason they ended or were skipped, comma-separated, such as exit,deadline")
-	f.StringVar(&l.query.Cause, "cause", "", "filter by cause, comma-separated: scheduled, catch_up, manual, chain, backfill, boot")
+	f.StringVar(&l.query.Cause, "cause", "", "filter by cause, comma-separated: scheduled, catch_up, manual, chain, backfill, boot, booking, repair")
 	sinceFlag(f, &l.since, "show only executions created")
 	return cmd
 }
@@ -104,7 +105,7 @@ func (l *executionList) hiddenSkips(ctx context.Context, c *client.Client) int {
 
 func executionTable(all []api.Execution) printer.Table {
 	t := printer.Table{
-		Columns:  []string{"ID", "JOB", "STATE", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT", "DATE"},
+		Columns:  []string{"ID", "JOB", "STATE", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT", "DATE", "REPAIRED BY"},
 		Optional: []string{"ATTEMPT", "CAUSE", "DUE", "DATE"},
 	}
 	for _, x := range all {
@@ -115,9 +116,9 @@ func executionTable(all []api.Execution) printer.Table {
 		if x.Success || x.ExitCode != 0 { // otherwise there may be no exit code
 			exit = strconv.Itoa(x.ExitCode)
 		}
-		t.Add(x.ID, x.JobName, x.State, orDash(x.Reason), x.Cause, x.Due, x.StartedAt, took, orDash(x.NodeName), x.Attempt, exit, orDash(x.Date))
+		t.Add(x.ID, x.JobName, x.State, orDash(x.Reason), x.Cause, x.Due, x.StartedAt, took, orDash(x.NodeName), x.Attempt, exit, orDash(x.Date), orDash(x.RepairedBy))
 	}
-	return t.WithoutEmpty("DATE")
+	return t.WithoutEmpty("DATE", "REPAIRED BY")
 }
 
 func executionGetCommand() *cobra.Command {
@@ -214,34 +215,6 @@ func executionWaitCommand() *cobra.Command {
 		}
 		return reportOutcome(cmd, x)
 	})
-}
-
-func jobRunCommand() *cobra.Command {
-	var wait bool
-	var date string
-	cmd := withClient(&cobra.Command{
-		Use:   "run NAME",
-		Short: "Run a job now",
-		Long: "Start an execution of a job and print its ID. With --wait, show its output, and exit with 1\n" +
-			"if it fails.",
-		Args:              checkArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: completeNames(jobNames),
-	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		id, err := c.RunFor(cmd.Context(), names[0], date)
-		if err != nil {
-			return err
-		}
-		if !wait {
-			fmt.Fprintln(cmd.OutOrStdout(), id)
-			return nil
-		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "execution %s of %s\n", id, names[0])
-		printer.AllowColours(cmd.OutOrStdout(), cmd.ErrOrStderr())
-		return followExecution(cmd, c, names[0], id)
-	})
-	cmd.Flags().BoolVar(&wait, "wait", false, "show the output and wait until it ends")
-	cmd.Flags().StringVar(&date, "date", "", "the date that the run is for, such as 2027-01-31 (default: today, moved by the job's for_date)")
-	return cmd
 }
 
 // executionFinder resolves a command's arguments to an execution.

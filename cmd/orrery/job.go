@@ -70,13 +70,18 @@ func scheduleCell(j api.Job) string {
 		return "after " + j.Needs[0].Job
 	case len(j.Needs) > 1:
 		return fmt.Sprintf("after %d jobs", len(j.Needs))
+	case j.Schedule == "" && len(j.Triggers) > 0:
+		return "on " + printer.Plural(len(j.Triggers), "trigger")
 	}
 	return j.Schedule
 }
 
 func statusCell(j api.Job) string {
-	if j.Disabled {
+	switch {
+	case j.Disabled:
 		return "disabled"
+	case j.PausedBy != "":
+		return "paused"
 	}
 	return orDash(j.Status)
 }

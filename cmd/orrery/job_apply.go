@@ -59,7 +59,7 @@ func jobApplyCommand() *cobra.Command {
 	var yes bool
 	cmd := withClient(&cobra.Command{
 		Use:   "apply -f FILE",
-		Short: "Create and update jobs, calendars and pauses from files",
+		Short: "Create and update jobs, calendars, pauses and resources from files",
 		Long: "Create and update jobs so that they match the definitions. A file is YAML or JSON and holds one job,\n" +
 			"several separated by ---, a list of jobs, or a map with the list under `jobs`. Top-level keys that\n" +
 			"start with x- are ignored, so that they can hold YAML anchors:\n\n" +
@@ -68,8 +68,8 @@ func jobApplyCommand() *cobra.Command {
 			"    - <<: *defaults\n" +
 			"      name: backup\n" +
 			"      schedule: \"@daily\"\n\n" +
-			"A definition with the key `calendar` or `pause` can stand wherever a job can. These are written first,\n" +
-			"and never pruned. apply lists the due times that they move or hold back.\n\n" +
+			"A definition with the key `calendar`, `pause` or `resource` can stand wherever a job can. These are\n" +
+			"written first, and never pruned. apply lists the due times that they move or hold back.\n\n" +
 			"--scope marks the jobs as belonging to a team or repository. --prune deletes the jobs of that scope\n" +
 			"that the files do not define; without --scope, it deletes only jobs that have no scope. apply lists\n" +
 			"what it will delete, and asks for confirmation on a terminal.",
@@ -181,7 +181,7 @@ func jobExportCommand() *cobra.Command {
 	cmd := withClient(&cobra.Command{
 		Use:               "export [NAME…]",
 		Short:             "Print job definitions that apply accepts",
-		Long:              "Print job definitions that apply accepts. Without NAME and --scope, this includes all calendars, and\nthe pauses that have not ended.",
+		Long:              "Print job definitions that apply accepts. Without NAME and --scope, this includes all calendars and\nresources, and the pauses that have not ended.",
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if scope != "" && len(names) > 0 {
@@ -234,15 +234,15 @@ func jobsOf(ctx context.Context, c *client.Client, scope string, names []string)
 	return jobs, nil
 }
 
-// currentNamed returns all calendars, and the pauses that have not ended.
+// currentNamed returns all definitions other than jobs, except pauses that have ended.
 func currentNamed(ctx context.Context, c *client.Client) (named []api.Named, err error) {
-	for _, kind := range []string{api.KindCalendar, api.KindPause} {
+	for _, kind := range api.NamedKinds {
 		all, err := c.ListNamed(ctx, kind)
 		if err != nil && orrery.CodeOf(err) != orrery.Invalid { // an older agent does not know the route
 			return nil, err
 		}
 		for _, v := range all {
-			if kind == api.KindCalendar || v.Window != nil {
+			if kind != api.KindPause || v.Window != nil {
 				named = append(named, v.Definition)
 			}
 		}

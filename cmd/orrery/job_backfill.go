@@ -18,6 +18,7 @@ import (
 func jobBackfillCommand() *cobra.Command {
 	var s outputFlags
 	var b api.Backfill
+	var values valuesFlag
 	var dryRun, wait, cancel, running bool
 	cmd := withClient(&cobra.Command{
 		Use:   "backfill NAME…",
@@ -31,7 +32,7 @@ func jobBackfillCommand() *cobra.Command {
 		Args:              checkArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, patterns []string) (err error) {
-		start := b.From != "" || b.To != "" || b.LatestFirst || dryRun || cmd.Flags().Changed("parallel")
+		start := b.From != "" || b.To != "" || b.LatestFirst || dryRun || len(values) > 0 || cmd.Flags().Changed("parallel")
 		switch {
 		case cancel && (start || wait):
 			return usagef("--cancel can only be combined with --running")
@@ -44,6 +45,10 @@ func jobBackfillCommand() *cobra.Command {
 		}
 		if b.Jobs, err = matchJobs(cmd.Context(), c, patterns); err != nil {
 			return err
+		}
+		b.Params = map[string]api.Scalar{}
+		for name, value := range values {
+			b.Params[name] = api.Scalar(value)
 		}
 		var all []api.BackfillJob
 		err = show(cmd, s, func(ctx context.Context) (_ []api.BackfillJob, err error) {
@@ -66,6 +71,7 @@ func jobBackfillCommand() *cobra.Command {
 		return err
 	})
 	s.addFlags(cmd, false)
+	values = addValuesFlag(cmd, "value of a parameter, for the jobs that declare it")
 	f := cmd.Flags()
 	f.StringVar(&b.From, "from", "", "first date, such as 2027-03-01")
 	f.StringVar(&b.To, "to", "", "last date, included")

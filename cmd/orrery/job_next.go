@@ -100,11 +100,14 @@ func scheduleInFiles(cmd *cobra.Command, files []string, name string, cfg orrery
 	return orrery.ScheduleSpec{}, cmp.Or[error](err, orrery.Errorf(orrery.NotFound, "no job %q is defined in %s", name, strings.Join(files, ", ")))
 }
 
-// printOutlook prints the pauses that hold a job now, and warnings about its calendars. These are only hints, so
+// printOutlook prints the warnings, waiting bookings and active pauses of a job. These are only hints, so
 // it ignores errors.
 func printOutlook(cmd *cobra.Command, c *client.Client, job string) {
 	outlook, _ := c.Outlook(cmd.Context(), job)
 	printWarnings(cmd.ErrOrStderr(), "job", job, outlook.Warnings)
+	if outlook.Bookings > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s waiting: see orrery booking list %s\n", printer.Plural(outlook.Bookings, "booking"), job)
+	}
 	for _, w := range outlook.Pauses {
 		if w.Active {
 			printPause(cmd.ErrOrStderr(), &w)

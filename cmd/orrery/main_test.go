@@ -271,6 +271,10 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 	mux.HandleFunc("GET /v1/pause", func(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(api.Paused{Paused: r.Header.Get("Authorization") == "Bearer frozen"})
 	})
+	answer("GET /v1/pauses/deploy/held", api.Held{AllJobs: 1, Due: 30, Runs: 24, Lost: 6, Jobs: []api.HeldJob{
+		{Job: "tidy", Due: 30, First: noon.AddDate(-7, 0, 0), Last: noon.AddDate(-7, 0, 0).Add(29 * time.Hour), Missed: "all", Runs: 24, Lost: 6},
+	}})
+	answer("POST /v1/pauses/deploy/end", api.NamedView{})
 	refuse("GET /v1/pauses/backup/held", 404, `no such pause: "backup"`)
 	answer("GET /v1/audit", []api.AuditRow{
 		{ID: 8, At: api.Time{Time: noon}, Who: "ci", From: "10.0.0.9", Member: "one", Action: "update_job", Job: "backup", Version: 7, Index: 80},

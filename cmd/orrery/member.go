@@ -22,7 +22,7 @@ func memberCommand() *cobra.Command {
 }
 
 func memberListCommand() *cobra.Command {
-	return listCommand("list", "List the members of the cluster", true, (*client.Client).Members, memberTable)
+	return listCommand("list", "List the members of the cluster", true, (*client.Client).MembersWithResources, memberTable)
 }
 
 func memberTable(members []api.Member) printer.Table {

@@ -18,14 +18,15 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
-// namedKind is a kind of definition beside jobs: calendars or pauses. All kinds have the same commands.
+// namedKind is a kind of definition beside jobs: calendars, pauses or resources. All kinds have the same commands.
 type namedKind struct {
 	name  string
 	table func([]api.NamedView) printer.Table
 }
 
 var (
-	calendarKind = namedKind{api.KindCalendar, calendarTable}
+	calendarKind = namedKind{api.KindCalendar, usedTable("DATES")}
+	resourceKind = namedKind{api.KindResource, usedTable("USE")}
 	pauseKind    = namedKind{api.KindPause, pauseTable}
 )
 
@@ -92,6 +93,18 @@ func (k namedKind) deleteCommand() *cobra.Command {
 		})
 }
 
+// putNamed writes a definition, and shows what that changes.
+func putNamed(cmd *cobra.Command, c *client.Client, s outputFlags, n api.Named, dryRun bool) error {
+	_, err := showChanges(cmd, s, func(ctx context.Context) (api.Plan, error) {
+		change, err := c.PutNamed(ctx, n, dryRun)
+		return api.Plan{Changes: []api.Change{change}, Applied: !dryRun}, err
+	})
+	if dryRun {
+		return printOnSuccess(cmd, err, "dry run: nothing was changed")
+	}
+	return err
+}
+
 func calendarCommand() *cobra.Command {
 	cmd := group("calendar", "Manage calendars of holidays and other dates", append(calendarKind.commands(), calendarImportCommand())...)
 	cmd.Long = "Manage calendars: named sets of dates, which jobs refer to under `days`. `job apply` creates and updates\n" +
@@ -99,12 +112,15 @@ func calendarCommand() *cobra.Command {
 	return cmd
 }
 
-func calendarTable(all []api.NamedView) printer.Table {
-	t := printer.Table{Columns: []string{"NAME", "DATES", "USED BY", "WARNINGS"}}
-	for _, v := range all {
-		t.Add(v.Name, v.Text, usersCell(v.Users, v.AllUsers), orDash(strings.Join(v.Warnings, "; ")))
+// usedTable lists definitions that jobs refer to. summary is the header of their descriptions.
+func usedTable(summary string) func([]api.NamedView) printer.Table {
+	return func(all []api.NamedView) printer.Table {
+		t := printer.Table{Columns: []string{"NAME", summary, "USED BY", "WARNINGS"}}
+		for _, v := range all {
+			t.Add(v.Name, v.Text, usersCell(v.Users, v.AllUsers), orDash(strings.Join(v.Warnings, "; ")))
+		}
+		return t.WithoutEmpty("WARNINGS")
 	}
-	return t.WithoutEmpty("WARNINGS")
 }
 
 func calendarImportCommand() *cobra.Command {

@@ -113,14 +113,7 @@ func pauseSetCommand() *cobra.Command {
 		if p.Schedule == "" && p.From.IsZero() {
 			p.From.Time = time.Now().UTC().Truncate(time.Second)
 		}
-		_, err := showChanges(cmd, s, func(ctx context.Context) (api.Plan, error) {
-			change, err := c.PutNamed(ctx, p, dryRun)
-			return api.Plan{Changes: []api.Change{change}, Applied: !dryRun}, err
-		})
-		if dryRun {
-			return printOnSuccess(cmd, err, "dry run: nothing was changed")
-		}
-		return err
+		return putNamed(cmd, c, s, p, dryRun)
 	})
 	s.addFlags(cmd, false)
 	f := cmd.Flags()

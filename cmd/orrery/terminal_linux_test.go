@@ -223,6 +223,24 @@ func TestConfirmationOnATerminal(t *testing.T) {
 	}
 }
 
+func TestResumeAsksWhatToRun(t *testing.T) {
+	agent := newFakeAgent(t)
+	const end = "POST /v1/pauses/deploy/end"
+	for typed, want := range map[string]string{"": end, "y\n": end, "Skip\n": end + "?missed=skip", "once\n": end + "?missed=once", "\n": "", "some\n": ""} {
+		agent.reset()
+		code := execute(t.Context(), []string{"resume", "deploy", "--addr", agent.server.URL}, typing(t, typed), io.Discard, io.Discard)
+		got := ""
+		for _, request := range agent.asked {
+			if strings.HasPrefix(request, "POST") {
+				got = request
+			}
+		}
+		if got != want || (code == exitOK) != (want != "") {
+			t.Errorf("%q: exit code %d after %q, want %q", typed, code, got, want)
+		}
+	}
+}
+
 // typing returns a terminal with text typed into it, or a non-terminal for "".
 func typing(t *testing.T, text string) io.Reader {
 	if text == "" {

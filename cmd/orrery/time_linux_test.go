@@ -100,6 +100,14 @@ func (s session) until(command string, patterns ...string) {
 	s.poll(func() error { _, err := s.try("", command, exitOK, patterns...); return err })
 }
 
+// write creates a file in the session's directory.
+func (s session) write(name, text string) {
+	s.Helper()
+	if err := os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600); err != nil {
+		s.Fatal(err)
+	}
+}
+
 // untilFile waits until a file that jobs write has the given words.
 func (s session) untilFile(name string, words ...string) {
 	s.Helper()
@@ -207,6 +215,7 @@ func TestSkipAndDisableUntilAreUndoneByResume(t *testing.T) {
 	undo := regexp.MustCompile(`orrery (resume \S+)`)
 	for command, skipped := range map[string]int{"job skip daily": 1, "job disable daily --until " + date(3) + "T00:00": 2} {
 		said := s.do(command, undo.String())
+		s.do("job list", "paused")
 		if next := s.do("job next daily -n 4"); strings.Count(next, "skipped") != skipped {
 			t.Errorf("after %s, want %d skipped:\n%s", command, skipped, next)
 		}
@@ -284,9 +293,7 @@ func TestALateReportIsAnnouncedAndReleased(t *testing.T) {
 	expect("late import")
 	s.until("execution why report", "import")
 
-	if err := os.WriteFile(filepath.Join(s.dir, "data"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	s.write("data", "")
 	s.do("job run import --wait --date " + date(-1))
 	s.do("execution list report", "queued")
 	s.do("job run import --wait")

@@ -1,0 +1,219 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+)
+
+// valuesFlag collects name=value pairs. A name alone takes its value from the environment, which keeps secrets
+// out of the command line. Unlike in pflag's maps, commas and quotes are part of the value.
+type valuesFlag map[string]string
+
+func addValuesFlag(cmd *cobra.Command, what string) valuesFlag {
+	values := valuesFlag{}
+	cmd.Flags().VarP(values, "param", "p", what+"; a name alone takes the environment variable of that name; repeatable")
+	return values
+}
+
+func (v valuesFlag) String() string { return "" }
+func (v valuesFlag) Type() string   { return "name=value" }
+func (v valuesFlag) Set(text string) error {
+	name, value, given := strings.Cut(text, "=")
+	if !given {
+		value, given = os.LookupEnv(name)
+	}
+	if _, twice := v[name]; twice {
+		return fmt.Errorf("%s is given twice", name)
+	}
+	if !given || name == "" {
+		return errors.New("expected name=value, or the name of an environment variable")
+	}
+	v[name] = value
+	return nil
+}
+
+func jobRunCommand() *cobra.Command {
+	var wait bool
+	var date, at, key string
+	cmd := &cobra.Command{
+		Use:   "run NAME",
+		Short: "Run a job now, or book a run",
+		Long: "Start an execution of a job and print its ID. With --wait, show its output, and exit with 1\n" +
+			"if it fails.\n\n" +
+			"With --at or --key, book the run instead, and print the booking's key. Each key runs only once, so the\n" +
+			"command is safe to repeat. Before its time, the same key replaces the booking.",
+		Example: "  orrery job run report -p customer=42 --wait\n" +
+			"  orrery job run remind -p customer=42 --at 2027-03-03T09:00 --key customer-42",
+		Args:              checkArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: completeNames(jobNames),
+	}
+	values, f := addValuesFlag(cmd, "value of a parameter"), cmd.Flags()
+	f.BoolVar(&wait, "wait", false, "show the output and wait until it ends")
+	f.StringVar(&date, "date", "", "the date that the run is for, such as 2027-01-31 (default: today, moved by the job's for_date)")
+	f.StringVar(&at, "at", "", "book the run for this time in the job's time zone, or after this duration")
+	f.StringVar(&key, "key", "", "book the run under this key (default: with --at, a new one)")
+	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		switch {
+		case f.Changed("at") && at == "", f.Changed("key") && key == "": // an unset variable must not start a run now, or twice
+			return usagef("--at and --key cannot be empty")
+		case at+key != "" && date != "":
+			return usagef("--date cannot be combined with --at or --key: a booking has the date of its time")
+		case at+key != "":
+			b, err := c.Book(cmd.Context(), names[0], at, key, values)
+			if err != nil {
+				return err
+			}
+			return showBooked(cmd, c, b, wait)
+		}
+		id, err := c.RunWith(cmd.Context(), names[0], date, values)
+		if err != nil {
+			return err
+		}
+		return showStarted(cmd, c, names[0], id, wait)
+	})
+}
+
+// showStarted prints the ID of a new execution or, with wait, follows it to its end.
+func showStarted(cmd *cobra.Command, c *client.Client, job, id string, wait bool) error {
+	if !wait {
+		fmt.Fprintln(cmd.OutOrStdout(), id)
+		return nil
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "execution %s of %s\n", id, job)
+	printer.AllowColours(cmd.OutOrStdout(), cmd.ErrOrStderr())
+	return followExecution(cmd, c, job, id)
+}
+
+// bookingWaiting is the state of a booking that has not become an execution yet.
+const bookingWaiting = "waiting"
+
+// showBooked prints the key of a booking or, with wait, follows its execution to the end.
+func showBooked(cmd *cobra.Command, c *client.Client, b api.Booking, wait bool) (err error) {
+	state := "is waiting; it is due at " + printer.Time(b.At)
+	if b.State != bookingWaiting {
+		state = fmt.Sprintf("has execution %s: %s", orDash(b.Execution), b.State)
+	}
+	if fmt.Fprintln(cmd.ErrOrStderr(), "booking", printer.Plain(b.Key), state); !wait {
+		fmt.Fprintln(cmd.OutOrStdout(), b.Key)
+		return nil
+	}
+	for b.State == bookingWaiting {
+		select {
+		case <-time.After(max(pollInterval, min(time.Until(b.At), time.Minute))): // it may be moved or cancelled
+		case <-cmd.Context().Done():
+			return exitError{exitFailed, errors.New("stopped waiting: the booking stays")}
+		}
+		if b, err = c.Booking(cmd.Context(), b.Job, b.Key); err != nil {
+			return err
+		}
+	}
+	if b.Execution == "" {
+		return exitError{exitFailed, fmt.Errorf("booking %s: %s", b.Key, b.State)}
+	}
+	return showStarted(cmd, c, b.Job, b.Execution, true)
+}
+
+func bookingCommand() *cobra.Command {
+	cmd := group("booking", "Inspect and cancel booked runs", bookingListCommand(),
+		oneBookingCommand("get", "Show a booking, up to a week after its run", (*client.Client).Booking),
+		oneBookingCommand("cancel", "Cancel a booking that is waiting", (*client.Client).CancelBooking))
+	cmd.Long = "Inspect and cancel bookings: the runs that `job run --at` or --key, a call, a file or a message asked for."
+	return cmd
+}
+
+func bookingListCommand() *cobra.Command {
+	var s outputFlags
+	var limit int
+	cmd := withClient(&cobra.Command{
+		Use:               "list JOB",
+		Short:             "List the waiting bookings of a job, earliest first",
+		Args:              checkArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: completeFirst(jobNames),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if limit < 1 {
+			return usagef("--limit %d: expected at least 1", limit)
+		}
+		return show(cmd, s, func(ctx context.Context) ([]api.Booking, error) {
+			all, total, err := c.Bookings(ctx, names[0], limit)
+			if total > len(all) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "showing %d of %d bookings\n", len(all), total)
+			}
+			return all, err
+		}, bookingTable)
+	})
+	s.addFlags(cmd, true)
+	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number to show")
+	return cmd
+}
+
+// oneBookingCommand returns a command that shows the booking that do returns.
+func oneBookingCommand(verb, short string, do func(c *client.Client, ctx context.Context, job, key string) (api.Booking, error)) *cobra.Command {
+	var s outputFlags
+	cmd := withClient(&cobra.Command{
+		Use: verb + " JOB KEY", Short: short, Args: checkArgs(cobra.ExactArgs(2)), ValidArgsFunction: completeFirst(jobNames),
+	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
+		return show(cmd, s, func(ctx context.Context) (api.Booking, error) { return do(c, ctx, given[0], given[1]) },
+			func(b api.Booking) printer.Table { return bookingTable([]api.Booking{b}) })
+	})
+	s.addFlags(cmd, false)
+	return cmd
+}
+
+func bookingTable(all []api.Booking) printer.Table {
+	t := printer.Table{Columns: []string{"KEY", "AT", "STATE", "EXECUTION", "FROM", "VALUES"}}
+	for _, b := range all {
+		values := namesOf(b.Values, func(v api.Value) string { return v.Name + "=" + v.Text })
+		t.Add(b.Key, b.At, b.State, orDash(b.Execution), orDash(cmp.Or(b.Source, b.By)), orDash(strings.Join(values, " ")))
+	}
+	return t.WithoutEmpty("EXECUTION", "VALUES")
+}
+
+func executionRetryCommand() *cobra.Command {
+	var wait bool
+	cmd := withExecution(&cobra.Command{
+		Use:   "retry [JOB] ID",
+		Short: "Run again what failed, and let the chain continue",
+		Long: "Run again what did not succeed, and print the new execution's ID. Of several members, only those that\n" +
+			"failed run again. If ID succeeded, the jobs after it that did not are retried. Parameters and date stay\n" +
+			"the same, the definition is today's, and the jobs that need a success follow.",
+	}, byID, func(cmd *cobra.Command, c *client.Client, _, id string) error {
+		parts, err := c.Retry(cmd.Context(), id)
+		if err != nil {
+			return err
+		}
+		return showStarted(cmd, c, parts[0].JobName, fmt.Sprint(parts[0].Group), wait)
+	})
+	cmd.Flags().BoolVar(&wait, "wait", false, "show the output and wait until it ends; of several jobs, only the first")
+	return cmd
+}
+
+func executionDoneCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "done [JOB] ID",
+		Short: "Mark a failed execution as done, and let the chain continue",
+		Long: "Record a success in place of an execution that did not succeed, and print its ID. Nothing runs, but the\n" +
+			"jobs that need a success follow.",
+		Example: "  orrery execution done 41 -p rows=0",
+	}
+	results := addValuesFlag(cmd, "result for the jobs that follow")
+	return withExecution(cmd, byID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
+		parts, err := c.MarkDone(cmd.Context(), id, results)
+		if err != nil {
+			return err
+		}
+		return showStarted(cmd, c, job, fmt.Sprint(parts[0].Group), false)
+	})
+}
