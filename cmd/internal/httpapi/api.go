@@ -18,6 +18,7 @@ import (
 	"log/slog"
 	"math"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,6 +45,8 @@ type Options struct {
 	Rate        int      // maximum requests per second from one client; 0: unlimited
 	Pages       bool     // serve the web interface
 
+	TrustedProxies []netip.Prefix // whose X-Forwarded-For names the client
+
 	Out error // why the member is not part of a cluster, returned by most operations; nil: it is part of one
 
 	Metrics     http.Handler // nil: none
@@ -64,12 +67,14 @@ type API struct {
 	mux     *http.ServeMux
 	tokens  atomic.Pointer[[]Token]
 	hosts   atomic.Pointer[[]string]
+	proxies atomic.Pointer[[]netip.Prefix]
 	pages   atomic.Bool // the web interface is enabled
 	rates   *rates
 	guesses *guesses
 
 	sessions    sessions
 	requests    semaphore // limits concurrent requests
+	shares      shares
 	longLists   semaphore // limits long lists of jobs
 	yamlParsers semaphore // limits YAML bodies being parsed
 	unverified  semaphore // limits calls whose key is not yet verified
@@ -112,13 +117,14 @@ func New(b Backend, o Options) *API {
 		rates: newRates(o.Rate, 2*o.Rate), guesses: newGuesses(), sessions: newSessions(o.Key), requests: make(semaphore, maxRequests), longLists: make(semaphore, maxLists),
 		yamlParsers: make(semaphore, maxLists), unverified: make(semaphore, maxUnverified), agenda: newAgenda(), rehearsals: newRehearsals(), testRuns: make(semaphore, maxTestRuns),
 		ownOverview: newCached[api.Overview](), leadersOverview: newCached[api.Overview](),
-		active: activeCalls{calls: map[*call]context.CancelFunc{}}, hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
+		active: activeCalls{calls: map[*call]context.CancelFunc{}}, shares: shares{open: map[string]int{}}, hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
 	}
 	a.digests = &digests{api: a}
 	a.document = sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) })
 	a.SetTokens(o.Tokens)
 	a.SetHosts(o.Hosts)
 	a.SetPages(o.Pages)
+	a.SetTrustedProxies(o.TrustedProxies)
 	for _, op := range operations {
 		if op.id == "metrics" && o.OpenMetrics {
 			op.scope = ScopeNone
@@ -140,8 +146,14 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for _, name := range []string{headerWho, headerScope} {
 		r.Header.Del(name) // only members may send these
 	}
-	a.serve(w, r)
+	if a.isOpen() {
+		w.Header().Set(headerMember, a.self)
+	}
+	a.serve(w, a.resolveClient(r))
 }
+
+// isOpen reports whether the API needs no token. Otherwise only known callers learn the names and the troubles of members.
+func (a *API) isOpen() bool { return len(*a.tokens.Load()) == 0 }
 
 // Members handles requests forwarded by other members. It trusts their claims about the caller and must not
 // be reachable by anyone else.
@@ -153,7 +165,6 @@ func (a *API) Members() http.Handler {
 
 func (a *API) serve(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("X-Whom", a.self)
 	h.Set("X-Content-Type-Options", "nosniff")           // browsers must not interpret job output as a page
 	h.Set("Cross-Origin-Resource-Policy", "same-origin") // nor may other sites embed it
 	if a.cors(w, r) {
@@ -213,6 +224,10 @@ func (a *API) dispatch(c *call) error {
 			return c.overloaded("%s is already serving %d requests, the maximum: try another member or retry soon", a.self, maxRequests)
 		}
 		defer a.requests.release()
+		if !a.shares.take(c.who) {
+			return c.overloaded("%s already has %d open requests on %s, the maximum for one token: close some, or use another token", c.who.name, maxShare, a.self)
+		}
+		defer a.shares.give(c.who)
 	}
 	if c.r.Method == http.MethodHead && c.isLongRunning() {
 		if kind := c.op.media; isSet(c.query["follow"]) {
@@ -242,6 +257,9 @@ func (a *API) admit(c *call) error {
 	}
 	if err := identify(c); err != nil {
 		return err
+	}
+	if c.who.scope > ScopeNone && c.delivery == nil {
+		c.w.Header().Set(headerMember, a.self)
 	}
 	if err := a.rates.admit(c); err != nil {
 		return err

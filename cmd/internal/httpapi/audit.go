@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -63,7 +64,7 @@ func (c *call) record(action, about string) error {
 
 // author returns the caller as stored in the state.
 func (c *call) author() *orrerypb.Author {
-	return &orrerypb.Author{Who: c.who.name, From: hostOf(c.r.RemoteAddr), Member: c.api.self, Admin: c.who.scope >= ScopeAdmin}
+	return &orrerypb.Author{Who: c.who.name, From: cmp.Or(c.proxiedFrom(), hostOf(c.r.RemoteAddr)), Member: c.api.self, Admin: c.who.scope >= ScopeAdmin}
 }
 
 // logBefore logs an action and its target before it runs.
@@ -102,7 +103,7 @@ func (a *API) logAudit(c *call, when string, more ...slog.Attr) {
 	line := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
 	attrs := append([]slog.Attr{
 		slog.String("who", c.who.name),
-		slog.String("from", c.r.RemoteAddr),
+		slog.String("from", cmp.Or(c.proxiedFrom(), c.r.RemoteAddr)),
 		slog.String("method", c.r.Method),
 		slog.String("path", c.r.URL.Path),
 		slog.String("request_id", c.params.Key),

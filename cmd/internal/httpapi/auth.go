@@ -200,6 +200,18 @@ func ParseToken(text string) (Token, error) {
 	return t, nil
 }
 
+// CheckTokens rejects two lines with the same hash but another name or scope: only one of them would apply.
+func CheckTokens(tokens []Token) error {
+	seen := map[tokenHash]Token{}
+	for _, t := range tokens {
+		if first, twice := seen[t.hash]; twice && first != t {
+			return orrery.Invalidf("api tokens %q (%s) and %q (%s) have the same hash: remove one, or create a separate token for it", first.Name, first.Scope, t.Name, t.Scope)
+		}
+		seen[t.hash] = t
+	}
+	return nil
+}
+
 // TokenLine returns the configuration line for a token, as read by ParseToken.
 func TokenLine(name, scopes, token string) string {
 	return fmt.Sprintf("%s:%s:%x", name, scopes, hashToken(token))

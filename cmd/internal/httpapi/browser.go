@@ -71,7 +71,7 @@ func (a *API) checkLogin(c *call) error {
 func (a *API) session(c *call) error {
 	c.w.Header().Set("Cache-Control", "no-store")
 	return c.json(http.StatusOK, api.Session{
-		Name: c.who.name, Scope: c.who.scope.String(), Tokens: len(*a.tokens.Load()) > 0,
+		Name: c.who.name, Scope: c.who.scope.String(), Tokens: !a.isOpen(),
 		Cookie: !c.who.until.IsZero(), ExpiresAt: c.who.until.UTC().Truncate(time.Second),
 		Member: a.self, Clear: isPlaintext(c.r),
 	})
@@ -289,5 +289,5 @@ func IsLoopback(addr string) bool {
 
 // allOrigins reports whether pages of all origins are allowed, which requires tokens.
 func (a *API) allOrigins() bool {
-	return len(*a.tokens.Load()) > 0 && slices.Contains(a.opts.CORSOrigins, "*")
+	return !a.isOpen() && slices.Contains(a.opts.CORSOrigins, "*")
 }

@@ -26,6 +26,7 @@ import (
 
 // Orrery's own headers.
 const (
+	headerMember    = "X-Whom"             // the member that answers, as in Dkron
 	headerIndex     = "X-Orrery-Index"     // in a response, the log index that it reflects; in a request, the minimum index
 	headerVersion   = "X-Orrery-Version"   // version of the job after the write; the returned job may be newer
 	headerExecution = "X-Orrery-Execution" // execution started by the request

@@ -23,11 +23,28 @@ func (a *API) showAgent(c *call) error {
 func (a *API) showHealth(c *call) error {
 	h, status := a.health()
 	h.ClockAhead = api.Duration(a.clockAhead())
+	return c.sendHealth(status, h)
+}
+
+// sendHealth omits the details for unknown callers: they name members and addresses. A wrong token is no error, since
+// probes must keep working.
+func (c *call) sendHealth(status int, h api.Health) error {
+	a := c.api
+	if !a.isOpen() && !c.who.forwarded {
+		if _, err := a.authenticate(c, *a.tokens.Load()); err == nil {
+			c.w.Header().Set(headerMember, a.self)
+		} else {
+			c.w.Header().Del("WWW-Authenticate")
+			if h = (api.Health{Status: h.Status, Leader: h.Leader}); status != http.StatusOK {
+				h.Reason = "not ready: send an API token to see why"
+			}
+		}
+	}
 	return c.json(status, h)
 }
 
 // showLiveness reports that the process responds, regardless of its state.
-func (a *API) showLiveness(c *call) error { return c.json(http.StatusOK, a.liveness()) }
+func (a *API) showLiveness(c *call) error { return c.sendHealth(http.StatusOK, a.liveness()) }
 
 // liveness returns the liveness response, which other members also read for their status.
 func (a *API) liveness() api.Health {

@@ -55,7 +55,7 @@ func (a *API) forward(c *call, member, why string) error {
 
 // removeOwnHeaders removes the headers that this member sets itself: browsers ignore duplicates of some.
 func removeOwnHeaders(h http.Header) {
-	for _, name := range []string{"X-Whom", "X-Content-Type-Options", "Cross-Origin-Resource-Policy", "Access-Control-Allow-Origin", "Access-Control-Expose-Headers"} {
+	for _, name := range []string{headerMember, "X-Content-Type-Options", "Cross-Origin-Resource-Policy", "Access-Control-Allow-Origin", "Access-Control-Expose-Headers"} {
 		h.Del(name)
 	}
 }

@@ -41,6 +41,7 @@ const (
 const (
 	maxConnections = 10_000 // client connections; further ones are closed
 	maxRequests    = 4_000  // concurrent requests, streams included; further ones are rejected
+	maxShare       = 1_000  // of these, for one token
 	maxLists       = 2      // long lists of jobs, which take up to six times their size; further ones are rejected
 )
 
@@ -153,6 +154,32 @@ func (r semaphore) acquire(ctx context.Context) error {
 }
 
 func (r semaphore) release() { <-r }
+
+// shares counts the open requests of each token, so that none can take all.
+type shares struct {
+	mu   sync.Mutex
+	open map[string]int
+}
+
+// take reports whether a caller may open another request; if so, it must call give once. Anonymous callers cannot be told
+// apart, and have no limit.
+func (s *shares) take(who caller) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if who.name != api.Anonymous && s.open[who.name] >= maxShare {
+		return false
+	}
+	s.open[who.name]++
+	return true
+}
+
+func (s *shares) give(who caller) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open[who.name]--; s.open[who.name] == 0 {
+		delete(s.open, who.name)
+	}
+}
 
 // errClientGone ends work for a disconnected client.
 var errClientGone = orrery.Errorf(orrery.Unavailable, "the client disconnected")
@@ -269,7 +296,7 @@ func (a *API) cors(w http.ResponseWriter, r *http.Request) (answered bool) {
 	}
 	h.Set("Access-Control-Allow-Origin", origin)
 	h.Set("Cross-Origin-Resource-Policy", "cross-origin")
-	h.Set("Access-Control-Expose-Headers", strings.Join([]string{"ETag", "Location", "Warning", "X-Total-Count", "X-Whom", "Accept-Ranges", "Content-Range", headerIndex, headerVersion, headerExecution, headerMore, headerFollow, headerLine, headerOutcome}, ", "))
+	h.Set("Access-Control-Expose-Headers", strings.Join([]string{"ETag", "Location", "Warning", "X-Total-Count", headerMember, "Accept-Ranges", "Content-Range", headerIndex, headerVersion, headerExecution, headerMore, headerFollow, headerLine, headerOutcome}, ", "))
 	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
 		return false
 	}

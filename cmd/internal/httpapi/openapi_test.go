@@ -242,10 +242,10 @@ func TestWebInterface(t *testing.T) {
 	w.b.ask("GET", "/ui/", "", "If-None-Match: "+page.header.Get("ETag")).want(304, "")
 	w.b.ask("GET", "/ui/nothing.js", "").want(404, `no file "nothing.js"`)
 	w.b.api.SetPages(false)
-	if policy := w.b.ask("GET", "/", "").want(200, "Orrery on b<").header.Get("Content-Security-Policy"); !strings.HasPrefix(policy, "default-src 'none'") {
+	if policy := w.b.ask("GET", "/", "").want(200, "Orrery on this machine<").header.Get("Content-Security-Policy"); !strings.HasPrefix(policy, "default-src 'none'") {
 		t.Errorf("the page without scripts may run some: %q", policy)
 	}
-	w.b.ask("GET", "/ui/", "").want(200, "Orrery on b<")
+	w.b.ask("GET", "/ui/", "").want(200, "Orrery on this machine<")
 }
 
 // The web interface of a member outside a cluster shows what is wrong.

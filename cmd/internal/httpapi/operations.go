@@ -228,13 +228,16 @@ func (a *API) showStartPage(c *call) error {
 		c.w.WriteHeader(http.StatusSeeOther)
 		return nil
 	}
-	if a.opts.Out != nil {
-		return a.opts.Out
+	name := "this machine"
+	if a.isOpen() {
+		if name = a.self; a.opts.Out != nil {
+			return a.opts.Out
+		}
 	}
 	h := c.w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
-	return startPage.Execute(c.w, a.self)
+	return startPage.Execute(c.w, name)
 }
 
 // serveUI serves a file of the web interface.

@@ -203,20 +203,9 @@ func TestTheKeyOfAJobPermitsNothingElse(t *testing.T) {
 
 func TestWrongKeysCountAsWrongTokens(t *testing.T) {
 	w := callWorld(t)
-	statuses := make(chan int, 40)
-	for i := range cap(statuses) {
-		if i == 1 {
-			statuses <- <-statuses // the first has been counted
-		}
-		go func() {
-			statuses <- w.a.ask("POST", "/v1/jobs/deploy/run", push, signedByGitHub(fmt.Sprint(i), push)).status
-		}()
-	}
-	throttled := false
-	for range cap(statuses) {
-		throttled = <-statuses == 429 || throttled
-	}
-	if !throttled {
-		t.Error("forty wrong signatures were all checked")
-	}
+	w.a.ask("POST", "/v1/jobs/deploy/run", push, signedByGitHub("wrong", push)).want(401, "")
+	statuses, cancel := w.a.flood(40, "POST /v1/jobs/deploy/run", signedByGitHub("wrong", ""))
+	defer cancel()
+	awaitStatus(t, statuses, 429)
+	w.a.ask("GET", "/v1/jobs", "", with("run")).want(429, "too many unknown tokens")
 }
