@@ -194,7 +194,7 @@ func (h *History) held(j *job) spans {
 
 // orEnd returns the first of some points that happened, or the end of the run.
 func (h *History) orEnd(points ...point) point {
-	first := point{seq: math.MaxInt, at: h.End, stamp: h.stamp(h.End)}
+	first := point{seq: math.MaxInt32, at: h.End, stamp: h.stamp(h.End)}
 	for _, p := range points {
 		if p.before(first) {
 			first = p

@@ -111,7 +111,6 @@ type Process struct {
 	Date        orrery.Date          // likewise
 	Params      map[string]string    // likewise
 	Cause       orrery.CauseKind     // likewise
-	Backfill    bool                 // its cause is a backfill
 	Exclusive   bool
 	Started     time.Duration
 	Ended       time.Duration // < 0: still running at the end of the run

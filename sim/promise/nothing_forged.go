@@ -29,8 +29,8 @@ func nothingForged(t *checker) {
 	}
 	for i := range t.Commits {
 		if c := &t.Commits[i]; admitted(c) {
-			for _, command := range c.Entry.GetCommands() {
-				t.checkOrigin(c, command, asked)
+			for n := range c.Entry.GetCommands() {
+				t.checkOrigin(c, n, asked)
 			}
 		}
 	}
@@ -46,8 +46,9 @@ func nothingForged(t *checker) {
 	}
 }
 
-// checkOrigin checks the origin of a command in the log.
-func (t *checker) checkOrigin(c *Commit, command *orrerypb.Command, asked map[string]*Request) {
+// checkOrigin checks the origin of the n-th command of a commit.
+func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
+	command := c.Entry.GetCommands()[n]
 	if finish := command.GetFinish(); finish != nil {
 		for _, item := range finish.GetItems() {
 			t.checkResultOrigin(c, item)
@@ -81,6 +82,7 @@ func (t *checker) checkOrigin(c *Commit, command *orrerypb.Command, asked map[st
 	case c.At < r.Sent:
 		t.violation(c.At, "request %s (%s) was committed at %s, before %s sent it at %s", id, requestText(r.Request), moment(c.At), r.Client, moment(r.Sent))
 	case again && r.Request.GetPutJob().GetRunOnCreate() && command.GetTrigger().GetManual().GetJob() == r.Request.GetPutJob().GetJob().GetName():
+	case r.Request.GetRunForDate() != nil && command.GetTrigger().GetManual().GetJob() == r.Request.GetRunForDate().GetName() && !effective(c, n): // for a job that does not exist, it has no values
 	case again, !matchesRequest(r.Request, command):
 		t.violation(c.At, "request %s was committed at %s with other content than %s requested (%s)", id, moment(c.At), r.Client, requestText(r.Request))
 	case r.Request.GetIssuedNs() != 0 && r.Request.GetIssuedNs() != command.GetIssuedNs():
