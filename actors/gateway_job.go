@@ -95,8 +95,9 @@ func (e jobEdit) run(request *orrerypb.RunRequest) (command *orrerypb.Command_Tr
 		err = cmp.Or(err, store.CheckValues(e.Definition, request.GetValues()))
 	}
 	command = runCommand(request.GetName(), date)
-	if e.Definition != nil {
-		command.Trigger.GetManual().Values = request.GetValues()
+	manual := command.Trigger.GetManual()
+	if manual.Unknown = e.Definition == nil; !manual.Unknown {
+		manual.Values = request.GetValues()
 	}
 	return command, err
 }

@@ -186,6 +186,9 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}
+	if command.Unknown && c.raisedTo(versionValues) {
+		return outdated("job %q was created while its run was computed", j.Name)
+	}
 	if refused := refuseDisabled(j); refused != nil {
 		return refused
 	}

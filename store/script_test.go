@@ -227,7 +227,7 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 			Decision: s.decisionOf(o.rest[0], o), Members: placesOn(o.text("on", "")),
 		}}}}}
 	case "run":
-		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: o.rest[0], Date: dateOf(o.text("date", "")), Values: wire.FromGiven(orrery.Given{Values: pairsOf(o, "p")})}}})
+		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: o.rest[0], Unknown: o.flag("unknown"), Date: dateOf(o.text("date", "")), Values: wire.FromGiven(orrery.Given{Values: pairsOf(o, "p")})}}})
 	case "retry", "mark-done":
 		return &orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: &orrerypb.Repair{Execution: parseUint(o.rest[0]), Done: verb == "mark-done", Results: pairsOf(o, "results")}}}
 	case "fill": // jobs, from= and to=

@@ -3423,8 +3423,9 @@ func (x *Boot) GetDates() []int32 {
 type Manual struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"`    // version 6: that the run is for
-	Values        *Values                `protobuf:"bytes,3,opt,name=values,proto3" json:"values,omitempty"` // version 6
+	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"`       // version 6: that the run is for
+	Values        *Values                `protobuf:"bytes,3,opt,name=values,proto3" json:"values,omitempty"`    // version 6
+	Unknown       bool                   `protobuf:"varint,4,opt,name=unknown,proto3" json:"unknown,omitempty"` // version 6: the leader found no such job; if there is one now, the command is computed again
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3478,6 +3479,13 @@ func (x *Manual) GetValues() *Values {
 		return x.Values
 	}
 	return nil
+}
+
+func (x *Manual) GetUnknown() bool {
+	if x != nil {
+		return x.Unknown
+	}
+	return false
 }
 
 // Backfill runs past due times of one job, one at a time.
@@ -14577,11 +14585,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05place\x18\x01 \x01(\v2\x10.orrery.v1.PlaceR\x05place\x12\x12\n" +
 	"\x04boot\x18\x02 \x01(\tR\x04boot\x12&\n" +
 	"\x04jobs\x18\x03 \x03(\v2\x12.orrery.v1.JobBaseR\x04jobs\x12\x14\n" +
-	"\x05dates\x18\x04 \x03(\x05R\x05dates\"Y\n" +
+	"\x05dates\x18\x04 \x03(\x05R\x05dates\"s\n" +
 	"\x06Manual\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04date\x18\x02 \x01(\x05R\x04date\x12)\n" +
-	"\x06values\x18\x03 \x01(\v2\x11.orrery.v1.ValuesR\x06values\"t\n" +
+	"\x06values\x18\x03 \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x18\n" +
+	"\aunknown\x18\x04 \x01(\bR\aunknown\"t\n" +
 	"\bBackfill\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x15\n" +
 	"\x06due_ns\x18\x02 \x03(\x03R\x05dueNs\x12\x14\n" +
