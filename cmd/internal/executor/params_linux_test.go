@@ -80,17 +80,17 @@ func TestResults(t *testing.T) {
 		reason         orrery.Reason
 		results        map[string]string
 	}{
-		"none":                   {script: `test -f $f && test ! -s $f`},
+		"none":                   {script: `test ! -e $f && test $(stat -c %a ${f%/*}) = 700`},
 		"lines":                  {script: `echo rows=1 >> $f; echo rows=12 >> $f; echo a=b=c >> $f`, results: map[string]string{"rows": "12", "a": "b=c"}},
 		"several lines, as JSON": {script: `printf %s '{"text": "a\nb"}' > $f`, results: map[string]string{"text": "a\nb"}},
 		"replaced":               {script: `echo a=1 > $f.new; mv $f.new $f`, results: map[string]string{"a": "1"}},
-		"removed":                {script: `rm $f`},
+		"the folder is removed":  {script: `rmdir ${f%/*}`},
 		"of a failure":           {script: `echo a=1 > $f; exit 3`, reason: orrery.ReasonExit, results: map[string]string{"a": "1"}},
 		"a secret":               {script: `echo "t=$token" > $f`, results: map[string]string{"t": "[redacted]"}},
 		"a stray line":           {script: `printf 'text=a\nb\n' > $f`, reason: orrery.ReasonResults, output: "line 2"},
 		"bad, of a failure":      {script: `echo b > $f; exit 3`, reason: orrery.ReasonExit, output: "exit status 3"},
 		"too long":               {script: `for i in $(seq 300); do echo "t=$token"; done > $f`, reason: orrery.ReasonResults, output: "results"},
-		"a pipe":                 {script: `rm $f; mkfifo $f`, reason: orrery.ReasonResults, output: "not a regular file"},
+		"a pipe":                 {script: `mkfifo $f`, reason: orrery.ReasonResults, output: "not a regular file"},
 	} {
 		r := m.run(withParams(t, shellOf(nextFence(), map[string]string{"shell": "true", "command": `f=$ORRERY_RESULTS; echo "<$f>"; ` + c.script}), ""))
 		if r.Reason != c.reason || r.Succeeded != (c.reason == "") || !maps.Equal(r.Results, c.results) || !strings.Contains(string(r.Output), c.output) {
@@ -101,6 +101,29 @@ func TestResults(t *testing.T) {
 		if _, err := os.Lstat("/" + path); err == nil {
 			t.Errorf("%s: /%s is left", name, path)
 		}
+	}
+}
+
+// A folder of results that was cleaned up is replaced, and none outlives its supervisor.
+func TestFoldersOfResults(t *testing.T) {
+	t.Parallel()
+	m := boot(t, t.TempDir(), "r1")
+	folder := func() string {
+		r := m.run(shellOf(nextFence(), map[string]string{"shell": "true", "command": `echo "in=${ORRERY_RESULTS%/*}" > "$ORRERY_RESULTS"`}))
+		if !r.Succeeded {
+			t.Fatalf("%+v: %s", r, r.Output)
+		}
+		return r.Results["in"]
+	}
+	first := folder()
+	if again := folder(); again != first || os.Remove(first) != nil {
+		t.Fatalf("first %s, then %s", first, again)
+	}
+	last := folder()
+	m.Close()
+	stopSupervisor(t, m.dir)
+	if _, err := os.Lstat(last); last == first || err == nil {
+		t.Errorf("%s is left, after %s", last, first)
 	}
 }
 

@@ -247,7 +247,7 @@ func TestKilledPluginsLeaveNoSockets(t *testing.T) {
 		for i, entry := range entries {
 			names[i] = entry.Name()
 		}
-		return names
+		return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, ".results") })
 	}
 	begin := func() (orrery.Fence, []string) {
 		p := order(nextFence(), "odd", map[string]string{"do": "stay"})
@@ -263,15 +263,15 @@ func TestKilledPluginsLeaveNoSockets(t *testing.T) {
 
 	fence, sockets := begin()
 	m.End(fence, orrery.ReasonUser)
-	if r := m.wait(fence); r.Reason != orrery.ReasonUser || len(sockets) != 2 || len(left()) != 0 {
-		t.Errorf("%+v: while it ran there was %q, want a folder and the file of results, and after it %q", r, sockets, left())
+	if r := m.wait(fence); r.Reason != orrery.ReasonUser || len(sockets) != 1 || len(left()) != 0 {
+		t.Errorf("%+v: while it ran there was %q, want one folder, and after it %q", r, sockets, left())
 	}
 	fence, sockets = begin()
 	if err := syscall.Kill(supervisorPID(m.dir), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	if r := m.wait(fence); r.Reason != orrery.ReasonRestarted || len(sockets) != 2 || len(left()) != 0 {
-		t.Errorf("%+v: while it ran there was %q, want a folder and the file of results, and under the next supervisor %q", r, sockets, left())
+	if r := m.wait(fence); r.Reason != orrery.ReasonRestarted || len(sockets) != 1 || len(left()) != 0 {
+		t.Errorf("%+v: while it ran there was %q, want one folder, and under the next supervisor %q", r, sockets, left())
 	}
 }
 

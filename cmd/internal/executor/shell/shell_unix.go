@@ -45,13 +45,14 @@ type Executor struct {
 	Config
 	reaper  *reaper
 	cgroups *cgroups // nil: not available
+	results resultFolders
 }
 
 // Config configures an [Executor].
 type Config struct {
 	Dir     string // identifies the supervisor; its cgroup is named after this path
 	System  platform.System
-	Sockets Sockets // for its plugins, and the files of results
+	Sockets Sockets // for its plugins, and the folders of results
 	Log     *slog.Logger
 
 	// RecordGroup stores an attempt's process group, so that the next supervisor can kill it.
@@ -65,15 +66,18 @@ func New(ctx context.Context, cfg Config) (*Executor, error) {
 	if err != nil {
 		return nil, err
 	}
-	sh := &Executor{Config: cfg, reaper: reaper}
+	sh := &Executor{Config: cfg, reaper: reaper, results: resultFolders{byUser: map[uint32]string{}}}
 	if cfg.System.HasCgroups() {
 		sh.cgroups = openCgroups(cfg.Dir, cfg.Log)
 	}
 	return sh, nil
 }
 
-// Close removes the executor's cgroup if it is empty.
-func (sh *Executor) Close() { sh.cgroups.close() }
+// Close removes the executor's folders of results, and its cgroup if it is empty.
+func (sh *Executor) Close() {
+	sh.results.remove()
+	sh.cgroups.close()
+}
 
 // KillOrphans kills the process groups that the previous supervisor left in its session. It returns
 // the names of the processes that survive.
@@ -103,7 +107,7 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 		return task.Plan{}, err
 	}
 	if !c.detached {
-		c.results = resultsFile(sh.Sockets.next() + ".results")
+		c.results = sh.results.name(u, sh.Sockets)
 	}
 	cmd, err := newCmd(c, u, run, s)
 	if err != nil {
@@ -151,11 +155,9 @@ func (j *job) Kill() {
 func (sh *Executor) run(fence orrery.Fence, cmd *exec.Cmd, u platform.User, c command, out *task.Output, ended func(task.Exit)) (_ task.Task, err error) {
 	var pipes pipes
 	defer pipes.closeChild()
-	results := c.results.create(u)
 	defer func() {
 		if err != nil {
 			pipes.closeParent()
-			_, _ = results.take(u, nil)
 		}
 	}()
 	if err := pipes.open(cmd, c.payload != nil); err != nil {
@@ -204,7 +206,7 @@ func (sh *Executor) run(fence orrery.Fence, cmd *exec.Cmd, u platform.User, c co
 		pipes.drain(drained, sh.reaper, len(left.alive) > 0)
 		left.report(out)
 		j.remove(left)
-		e.Results, e.BadResults = results.take(u, out.Masks)
+		e.Results, e.BadResults = c.results.take(u, out.Masks)
 		ended(e)
 	}()
 	return j, nil
@@ -413,8 +415,8 @@ func (sh *Executor) PlanPlugin(kind plugin.Kind, path string, call plugin.Call, 
 	}}, nil
 }
 
-// Sockets is the path prefix of the directories for one supervisor's plugin sockets, and of its
-// files of results. They are temporary, so the jobs' users can access them and paths are short.
+// Sockets is the path prefix of the directories for one supervisor's plugin sockets, and for
+// results. They are temporary, so the jobs' users can access them and paths are short.
 type Sockets string
 
 // NewSockets returns a random prefix.
