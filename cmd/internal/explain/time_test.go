@@ -20,7 +20,7 @@ func (oneJob) Executions(*orrerypb.ListExecutionsRequest, int) ([]*orrerypb.Exec
 }
 func (oneJob) Audit(*orrerypb.ListAuditRequest) ([]*orrerypb.AuditRecord, error) { return nil, nil }
 
-func TestExplainCalendarsPausesAndDates(t *testing.T) {
+func TestExplainDatesPausesAndOrigins(t *testing.T) {
 	at := func(text string) int64 { return instantOf(t, "2027-05-"+text).UnixNano() }
 	date := func(day int) int32 { return int32(orrery.NewDate(2027, time.May, day)) }
 	config := orrery.ClusterConfig{Calendars: orrery.NewCalendars(orrery.Calendar{Name: "de", Dates: []string{"2027-05-06 Ascension"}})}
@@ -81,6 +81,14 @@ func TestExplainCalendarsPausesAndDates(t *testing.T) {
 		"for another date": {record: ran("04 12:00", &orrerypb.ExecutionRecord{CreatedNs: at("04 12:00"), Date: date(1)}), want: succeeded + "It is the run for 2027-05-01."},
 		"backfilled": {record: ran("04 12:00", &orrerypb.ExecutionRecord{DueNs: at("03 08:00"), CreatedNs: at("04 12:00"), Date: date(3), Backfill: 9}),
 			want: succeeded + "It is the run for 2027-05-03 in backfill 9."},
+		"started by a file": {record: ran("04 12:00", &orrerypb.ExecutionRecord{DueNs: at("04 11:50"), CreatedNs: at("04 12:00"), Booking: "k", Source: "/in/a.csv", Prefers: "ftp1"}),
+			want: succeeded + "It started 10m0s late: it waited 10m0s as a booking. It was started by /in/a.csv on ftp1."},
+		"started by a message": {record: ran("04 12:00", &orrerypb.ExecutionRecord{Booking: "0/17", Source: "orders"}),
+			want: succeeded + "It was started by orders, with the key 0/17."},
+		"results left out": {record: ran("04 12:00", &orrerypb.ExecutionRecord{Parents: []*orrerypb.Parent{{Job: "df", LeftOut: []string{"w1", "w2", "w3", "w4"}}}}),
+			want: succeeded + "The results of df lack w1, w2, w3 and 1 more: they would exceed 4096 bytes."},
+		"waits for its own member": {record: &orrerypb.ExecutionRecord{State: uint32(orrery.StateBackoff), Members: []string{"w1"}, Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateBackoff), Member: "w1"}}},
+			want: "It is waiting for w1, where it has to run."},
 		"waits in a backfill": {record: &orrerypb.ExecutionRecord{DueNs: at("03 08:00"), Date: date(3), Backfill: 9},
 			want: "It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill. It is the run for 2027-05-03 in backfill 9."},
 	} {

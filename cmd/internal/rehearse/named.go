@@ -33,8 +33,8 @@ func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
 	return r, nil
 }
 
-// defineNamed writes the calendars, pauses and resources to the state. Capacities are lowered once the
-// jobs are written, which could not use more than there is.
+// defineNamed writes the calendars, pauses and resources to the state. Resources have no limit yet: the state
+// refuses a job that uses more than there is, but keeps it if the capacity is lowered later.
 func (w *world) defineNamed() error {
 	var all []*orrerypb.Named
 	for _, c := range w.day.Config.Calendars.All() {
@@ -69,4 +69,12 @@ func (w *world) writeNamed(all ...*orrerypb.Named) error {
 // pauseOf returns the pause that covers a job at a time, if there is one.
 func (w *world) pauseOf(j *orrery.Job, at time.Time) (orrery.PauseWindow, bool) {
 	return w.state.Catalog().Pauses().OfJob(j.Name, j.Scope()).At(at)
+}
+
+// heldByPause reports whether a run that is created now was due in a pause.
+func (w *world) heldByPause(j *orrery.Job, due time.Time) (held bool) {
+	if w.clock().Sub(due) >= time.Second { // most are on time, and need no search
+		_, held = w.pauseOf(j, due)
+	}
+	return held
 }

@@ -26,7 +26,7 @@ func TestPausesWaitsAndPromisesAreReported(t *testing.T) {
 		want     string
 		trouble  int
 	}{
-		"skipping is no trouble": {jobs: []Job{hourly}, pause: orrery.Pause{From: in(0.5), Until: in(2.5), Missed: orrery.MissedSkip},
+		"skipping is planned": {jobs: []Job{hourly}, pause: orrery.Pause{From: in(0.5), Until: in(2.5), Missed: orrery.MissedSkip},
 			want: "All 4 runs start within 1m. Pauses skip 2 due times."},
 		"catching up is not late": {jobs: []Job{hourly}, pause: orrery.Pause{From: in(0.5), Until: in(1.5)}, want: "All 6 runs start within 1m."},
 		"a resumed pause is over": {jobs: []Job{hourly}, pause: orrery.Pause{From: in(-9), Resumed: in(-8), Missed: orrery.MissedSkip}, want: "All 6 runs start within 1m."},
@@ -42,6 +42,8 @@ func TestPausesWaitsAndPromisesAreReported(t *testing.T) {
 		"waiting in vain": {jobs: []Job{job("import", "@manually", time.Minute), job("report", "0 13 * * *", time.Minute, waitsFor("import"), func(j *orrery.Job) { j.StartDeadline = time.Hour })},
 			want: "1 of 1 run never starts.", trouble: 1},
 		"overdue": {jobs: []Job{job("report", "0 13 * * *", 2*time.Hour, finishBy("14:00"))}, want: "1 of 1 run misses its finish_by.", trouble: 1},
+		"a chain in time": {jobs: []Job{job("import", "0 13 * * *", time.Minute), job("report", "", time.Minute, finishBy("13:05"), func(j *orrery.Job) { j.Needs = []orrery.Need{{Job: "import"}} })},
+			want: "All 2 runs start within 1m."},
 		"a backfill": {jobs: []Job{job("daily", "0 17 * * *", 10*time.Minute)}, backfill: "daily 2026-02-01..2026-02-06",
 			want: "All 1 runs start within 1m. The backfill ends at 13:00, after 6 runs."},
 		"a long backfill": {jobs: []Job{job("daily", "0 19 * * *", time.Hour)}, backfill: "daily 2026-02-01..2026-02-28",
@@ -49,6 +51,9 @@ func TestPausesWaitsAndPromisesAreReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := hours(6, 1, 1, c.jobs...)
+			for i := range r.Jobs {
+				r.Jobs[i].Created = noon.AddDate(-1, 0, 0) // as in a cluster
+			}
 			if c.pause.Name = "p"; !c.pause.From.IsZero() {
 				r.Pauses = []orrery.Pause{c.pause}
 			}

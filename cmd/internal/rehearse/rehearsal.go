@@ -169,7 +169,7 @@ func (r *Rehearsal) check() error {
 	return nil
 }
 
-// Thin returns a job without fields that do not affect decisions, which include all that may be secret.
+// Thin returns a job with only the fields that a rehearsal needs. None of them is secret.
 func Thin(j orrery.Job) orrery.Job {
 	scope := j.Scope()
 	j.Description, j.DisplayName, j.Owner, j.OwnerEmail = "", "", "", ""
@@ -211,7 +211,8 @@ func (w *world) define(first time.Time) error {
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: &orrerypb.MoveDue{Zones: orrery.ZoneRelease(), ZoneSet: w.state.Meta().GetZoneSet()}}})
 	waiting, after := make([]int, len(w.day.Jobs)), map[string]time.Time{}
 	for i, j := range w.day.Jobs {
-		if waiting[i] = i; j.dated() {
+		waiting[i] = i
+		if j.dated() {
 			after[j.Name] = w.start
 		}
 		for _, need := range slices.Concat(j.Needs, j.WaitFor) {

@@ -38,7 +38,7 @@ type jobStats struct {
 	lastDue, lastStart time.Time
 	usual              time.Duration // the longest time between two due times
 
-	doubted map[int32]time.Time // by date: finish_by of runs that were reported as late, unless they have kept it
+	doubted map[int32]time.Time // by date: finish_by of runs that were reported as late and have not succeeded in time after all
 }
 
 // groupStats accumulates the load of the members that can run certain jobs.
@@ -162,14 +162,15 @@ func (s *stats) handle(event any) {
 func (s *stats) created(e *orrerypb.Event) {
 	j := s.world.jobs[orrery.UID(e.GetUid())]
 	r := &run{job: j, due: s.world.clock(), since: s.world.clock(), date: e.GetDate()}
-	if s.open[e.GetExecution()] = r; e.GetBackfill() != 0 {
+	s.open[e.GetExecution()] = r
+	if e.GetBackfill() != 0 {
 		s.backfill.Runs++
 		return
 	}
 	if e.GetDueNs() != 0 {
 		r.due = wire.Time(e.GetDueNs())
 	}
-	if _, paused := s.world.pauseOf(&j.Job.Job, r.due); !paused {
+	if !s.world.heldByPause(&j.Job.Job, r.due) {
 		r.since = r.due
 	}
 	j.dueAt(r.due)
@@ -298,7 +299,8 @@ func (s *stats) misfired(e *orrerypb.Event) {
 	for due := wire.Time(e.GetDueNs()); !due.IsZero() && !due.After(wire.Time(max(e.GetSkippedToNs(), e.GetDueNs()))); due = schedule.Next(due) {
 		j.dueAt(due)
 		if s.reported(due) {
-			if j.Runs++; orrery.Reason(e.GetReason()) == orrery.ReasonPaused {
+			j.Runs++
+			if orrery.Reason(e.GetReason()) == orrery.ReasonPaused {
 				j.Paused++
 			} else {
 				j.Skipped++
