@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -29,26 +30,35 @@ func TestARealClusterIsMeasured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patient)
+	usualWarmup, usualWaiters := warmup, lockWaiters
+	warmup, lockWaiters = 0, 10
+	t.Cleanup(func() { warmup, lockWaiters = usualWarmup, usualWaiters })
+	ctx, cancel := context.WithTimeout(t.Context(), patient)
 	defer cancel()
 	b := New(Options{
-		Program: programs.Agent, Servers: 1, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Duration: 2 * time.Second, Rates: []int{20}, Bookings: 100,
+		Program: programs.Agent, Servers: 1, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Duration: 2 * time.Second, Rates: []int{20}, Bookings: 10,
 		Say: t.Logf,
 	})
+	var all sync.WaitGroup // they mostly wait
+	defer all.Wait()
 	for name, rows := range map[string]int{"executions": 1, "calendar": 2, "bookings": 2, "lock": 2} {
-		r, err := b.Run(ctx, measurement(t, name))
-		if err != nil || len(r.Rows) != rows {
-			t.Fatalf("%s: %v, got %d rows: %v", name, err, len(r.Rows), r)
-		}
-		for _, row := range r.Rows {
-			figures := map[string]float64{}
-			for _, f := range row.Figures {
-				figures[f.Name] = f.Value
+		m := measurement(t, name)
+		all.Go(func() {
+			r, err := b.Run(ctx, m)
+			t.Logf("%s took %v", name, time.Duration(r.Took))
+			if err != nil || len(r.Rows) != rows {
+				t.Errorf("%s: %v, got %d rows: %v", name, err, len(r.Rows), r)
 			}
-			if due := figures["due"]; due < 30 || figures["missed"] != 0 || figures["doubled"] != 0 || figures["executed"] <= 0 || figures["at last"] <= 0 {
-				t.Errorf("%s: found %v", row.At, figures)
+			for _, row := range r.Rows {
+				figures := map[string]float64{}
+				for _, f := range row.Figures {
+					figures[f.Name] = f.Value
+				}
+				if due := figures["due"]; due < 30 || figures["missed"] != 0 || figures["doubled"] != 0 || figures["executed"] <= 0 || figures["at last"] <= 0 {
+					t.Errorf("%s: found %v", row.At, figures)
+				}
 			}
-		}
+		})
 	}
 }
 

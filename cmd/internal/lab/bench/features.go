@@ -40,8 +40,8 @@ func (b *Bench) calendar(ctx context.Context, r *Result) error {
 	})
 }
 
-// lockWaiters is how many runs wait for the lock.
-const lockWaiters = 1_000
+// lockWaiters is how many runs wait for the lock. Only tests change it.
+var lockWaiters = 1_000
 
 // lock lets runs of other jobs wait for a resource that one of them holds.
 func (b *Bench) lock(ctx context.Context, r *Result) error {
@@ -62,8 +62,8 @@ func (b *Bench) lock(ctx context.Context, r *Result) error {
 	})
 }
 
-// bookedBeyond is for how many more periods a load is booked than it is measured.
-const bookedBeyond = 5
+// bookedBeyond is how much longer a load is booked than planned, as its measurement may start late.
+const bookedBeyond = 10 * time.Second
 
 // bookings books the runs of a load, while those of another job wait for next year.
 func (b *Bench) bookings(ctx context.Context, r *Result) error {

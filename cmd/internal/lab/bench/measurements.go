@@ -18,8 +18,8 @@ import (
 )
 
 // warmup is the time under load before a measurement. It is not a multiple of a burst's period, so that no burst
-// coincides with the start or end of the measurement.
-const warmup = 7500 * time.Millisecond
+// coincides with the start or end of the measurement. Only tests change it.
+var warmup = 7500 * time.Millisecond
 
 // gracePeriod is how long after a measurement late executions still count. Later ones are missed.
 const gracePeriod = 20 * time.Second
@@ -63,7 +63,7 @@ func (c *cluster) underLoad(ctx context.Context, t *periodicLoad, do func() erro
 	}
 	bookings := 0
 	if t.booked {
-		bookings = t.jobs * int((warmup+c.bench.opts.Duration)/t.period+bookedBeyond)
+		bookings = t.jobs * int((warmup+c.bench.opts.Duration+bookedBeyond)/t.period)
 	}
 	t.sink, t.anchor = s, firstDue(t.jobs+bookings)
 	c.bench.opts.Say("writing %d jobs that are due every %v", t.jobs, t.period)
