@@ -212,6 +212,9 @@ func (c *transaction) setHead(j *job, next int64) {
 	c.hold(j, "", 0)
 }
 
+// holdable reports whether a job has anything that a pause could hold back.
+func holdable(j *orrerypb.JobState) bool { return enabled(j) && (j.NextNs != 0 || j.Bookings > 0) }
+
 // hold keeps a job from the Scheduler until a pause ends or changes. Without a pause, it releases the job.
 func (c *transaction) hold(j *job, pause string, until int64) {
 	if j.PausedBy != "" {

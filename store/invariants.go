@@ -425,7 +425,7 @@ func (a *checker) checkUses(j *orrerypb.JobState, def *Definition) {
 		a.want[key] = ""
 	}
 	if ref := refOf(wire.KindPause, j.PausedBy); j.PausedBy != "" || j.PausedUntilNs != 0 {
-		a.must(enabled(j) && (j.NextNs != 0 || j.Bookings > 0), "job %q is held without a due time or a booking", j.Name)
+		a.must(holdable(j), "job %q is held without a due time or a booking", j.Name)
 		uses(ref, a.s.catalog.current(ref) != nil)
 	}
 }

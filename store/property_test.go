@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -169,6 +170,10 @@ func repeats(c *orrerypb.Command) bool {
 	switch c.Body.(type) {
 	case *orrerypb.Command_Trigger:
 		return c.GetTrigger().GetChain() == nil && c.GetTrigger().GetBoot() == nil
+	case *orrerypb.Command_Fire:
+		return first(c.GetFire().Items).GetBookings() > 0 // it starts the next ones
+	case *orrerypb.Command_Book:
+		return c.GetBook().Request.AtNs > c.AtNs // it replaces itself
 	case *orrerypb.Command_SetClusterConfig, *orrerypb.Command_Forget, *orrerypb.Command_PutSecret, *orrerypb.Command_Note, *orrerypb.Command_StartBackfill:
 		return true
 	}
@@ -263,7 +268,7 @@ func (m *machine) entry(t *rapid.T) *orrerypb.Entry {
 	for range rapid.IntRange(1, 3).Draw(t, "commands") {
 		c := m.command(t)
 		e.NeedsVersion = max(e.NeedsVersion, NeedsVersion(c))
-		c.AtNs, c.IssuedNs = m.ns(m.now), m.ns(m.now)
+		c.AtNs, c.IssuedNs, c.Revision = m.ns(m.now), m.ns(m.now), m.servers[0].Meta().Revision
 		if rapid.Bool().Draw(t, "asked for") {
 			c.Author = &orrerypb.Author{Who: "ann", Member: "m1", Admin: rapid.Bool().Draw(t, "admin")}
 		}
@@ -315,7 +320,32 @@ func (m *machine) command(t *rapid.T) *orrerypb.Command {
 	if m.servers[1].Offers() >= versionDates {
 		kinds = append(kinds, "fill", "cancel backfill", "check", "repair", "repair")
 	}
+	if m.servers[1].Offers() >= versionBookings {
+		kinds = append(kinds, "book", "book", "book", "start", "start", "cancel booking", "define", "hold")
+	}
 	switch rapid.SampledFrom(kinds).Draw(t, "kind") {
+	case "book":
+		return &orrerypb.Command{Body: &orrerypb.Command_Book{Book: &orrerypb.Book{Base: m.base(t, name), Paused: rapid.Bool().Draw(t, "paused"), Request: &orrerypb.BookRequest{
+			Name: name, Key: rapid.SampledFrom(names).Draw(t, "key"), AtNs: rapid.SampledFrom([]int64{0, m.ns(m.now - 10), m.ns(m.now + 3)}).Draw(t, "at"),
+			Source: rapid.SampledFrom([]string{"", "file"}).Draw(t, "source"), Member: "m1",
+		}}}}
+	case "start":
+		base := m.base(t, name)
+		return &orrerypb.Command{Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{Uid: base.Uid, Version: base.Version, Bookings: 2}}}}}
+	case "cancel booking":
+		return &orrerypb.Command{Body: &orrerypb.Command_CancelBooking{CancelBooking: &orrerypb.CancelBooking{Job: name, Key: rapid.SampledFrom(names).Draw(t, "key")}}}
+	case "define":
+		named := []*orrerypb.Named{wire.FromPause(orrery.Pause{Name: "p"}), wire.FromResource(orrery.Resource{Name: "db", Capacity: 1})}
+		return &orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{
+			Named: rapid.SampledFrom(named).Draw(t, "named"), Delete: rapid.IntRange(0, 3).Draw(t, "delete") == 0,
+		}}}
+	case "hold":
+		command := m.move(t, name)
+		if _, j := m.servers[0].InForce(name); m.servers[0].catalog.current("pause/p") != nil {
+			moved := command.GetMoveDue().Jobs[0]
+			moved.NextNs, moved.PausedBy, moved.PausedUntilNs = j.GetNextNs(), "p", m.ns(m.now+30)
+		}
+		return command
 	case "fill":
 		start := &orrerypb.StartBackfill{Request: &orrerypb.StartBackfillRequest{Parallel: rapid.Uint32Range(0, 2).Draw(t, "parallel")}}
 		for _, name := range rapid.SliceOfNDistinct(rapid.SampledFrom(names), 1, 3, rapid.ID).Draw(t, "jobs") {
@@ -480,6 +510,8 @@ func (m *machine) put(t *rapid.T, name string) *orrerypb.Command {
 			job.WaitFor = append(job.WaitFor, &orrerypb.Need{Job: rapid.SampledFrom(names).Draw(t, "awaited"), On: uint32(rapid.IntRange(0, 3).Draw(t, "on"))})
 		}
 		job.Schedule = rapid.SampledFrom([]string{"@manually", "@daily"}).Draw(t, "schedule")
+		job.Uses = rapid.SampledFrom([]map[string]int64{nil, nil, {"db": 1}}).Draw(t, "uses")
+		job.Targets = rapid.Uint32Range(0, 1).Draw(t, "targets")
 		job.PauseAfter = rapid.Int64Range(0, 2).Draw(t, "pause_after")
 		job.FinishBy = rapid.SampledFrom([]string{"", "00:01"}).Draw(t, "finish_by")
 	}
@@ -644,6 +676,7 @@ func (m *machine) forget(t *rapid.T) *orrerypb.Command {
 		HistoryMaxBytes:  rapid.SampledFrom([]int64{0, 500, 1000}).Draw(t, "bytes"),
 		RequestsBeforeNs: m.ns(m.now - rapid.Int64Range(5, 60).Draw(t, "age")),
 		RequestsKept:     rapid.Int64Range(0, 3).Draw(t, "requests"),
+		BookingsBeforeNs: m.ns(m.now - 5),
 		Limit:            uint32(rapid.IntRange(0, 3).Draw(t, "limit")),
 	}
 	for _, name := range names {

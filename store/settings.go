@@ -89,7 +89,7 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 	answer.Changed = c.advanceWalk(command)
 	for _, moved := range command.Jobs {
 		j := c.job(moved.Uid)
-		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs || !c.mayMove(j, moved.NextNs) {
+		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs || !c.mayMove(j, moved) {
 			continue
 		}
 		if c.setHead(j, moved.NextNs); moved.NextNs != moved.DueNs {
@@ -109,12 +109,13 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 	return answer
 }
 
-// mayMove reports whether next may become a job's head. Only a calendar gives a due time to a job
+// mayMove reports whether an item changes a job, and may. Only a calendar gives a due time to a job
 // that has none, unless the clock was ahead.
-func (c *transaction) mayMove(j *job, next int64) bool {
-	switch {
+func (c *transaction) mayMove(j *job, moved *orrerypb.MovedDue) bool {
+	switch next := moved.NextNs; {
 	case next == j.NextNs:
-		return c.meta.Revision != 0 // otherwise nothing can change
+		otherHold := j.PausedBy != moved.PausedBy || j.PausedUntilNs != moved.PausedUntilNs
+		return otherHold && holdable(j.JobState) || len(j.def.calendars) > 0 && j.Revision != c.meta.Revision
 	case next != 0 && next <= j.LastDecidedNs, j.NextNs == 0 && len(j.def.calendars) == 0:
 		return c.undecide(j, next)
 	}

@@ -114,7 +114,7 @@ func (c *transaction) execution(id uint64) *execution {
 
 // saveJob updates the indices of a job and schedules its record for writing.
 func (c *transaction) saveJob(j *job) {
-	if j.PausedBy != "" && (!enabled(j.JobState) || j.NextNs == 0 && j.Bookings == 0) {
+	if j.PausedBy != "" && !holdable(j.JobState) {
 		c.hold(j, "", 0)
 	}
 	if due := wakeOf(j.JobState); due != j.due {
