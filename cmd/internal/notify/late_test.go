@@ -96,3 +96,11 @@ func TestLateAlertIsRepeated(t *testing.T) {
 		t.Errorf("received %+v", all)
 	}
 }
+
+func TestLateDoesNotNameTheSameTimeTwice(t *testing.T) {
+	n := late(7)
+	n.Forecast.ExpectedNs = n.Forecast.ByNs + 1
+	if got := whyLate(noticeOf(n, nil, "m1"), n.Forecast); !strings.Contains(got, "07:00:00Z, but has fallen behind. It is held up by import") {
+		t.Error(got)
+	}
+}

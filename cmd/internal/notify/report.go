@@ -147,9 +147,12 @@ func whySlow(w *orrerypb.Watch) string {
 // whyLate says when a job is expected to end, and what holds it up.
 func whyLate(n orrery.Notice, f *orrerypb.Forecast) string {
 	text := fmt.Sprintf("Its run for %s has to end by %s, ", n.Date, formatTime(f.GetByNs()))
-	if f.GetExpectedNs() == 0 {
+	switch {
+	case f.GetExpectedNs() == 0:
 		text += "but will not end unless " + n.Culprit + " is run again."
-	} else {
+	case n.ExpectedEnd.Sub(n.FinishBy) < time.Second: // the latest start has only just passed
+		text += "but has fallen behind."
+	default:
 		text += "but is expected at " + formatTime(f.GetExpectedNs()) + " or later."
 	}
 	if len(f.GetPath()) > 1 {
