@@ -54,9 +54,10 @@ func definitionOf(r *promise.Request, start time.Time) scenario.Definition {
 	d := scenario.Definition{
 		Kind: scenario.DefinitionKind(n.GetKind()), Name: n.GetName(), Dates: n.GetDates(), Capacity: int(n.GetCapacity()),
 		From: max(0, time.Unix(0, p.GetFromNs()).Sub(start)), Until: forever, Cron: p.GetSchedule(), For: time.Duration(p.GetForNs()), Zone: p.GetTimezone(),
-		Days: scenario.Days{Only: p.GetDays().GetOnly(), Except: p.GetDays().GetExcept(), Instead: []scenario.Shift{"", scenario.Next, scenario.Previous}[p.GetDays().GetInstead()]},
+		Days: scenario.Days{Only: p.GetDays().GetOnly(), Except: p.GetDays().GetExcept()},
 		Jobs: p.GetJobs(), Scope: p.GetScope(), Missed: []scenario.Misfire{"", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip}[p.GetMissed()],
 	}
+	d.Days.Instead = []scenario.Shift{"", scenario.Next, scenario.Previous}[p.GetDays().GetInstead()]
 	if p.GetUntilNs() != 0 {
 		d.Until = time.Unix(0, p.GetUntilNs()).Sub(start)
 	}

@@ -123,7 +123,8 @@ func (j *judge) turns(high, low *job) {
 		}
 		waited := spans{{from, to}}.without(j.paused).without(high.held).without(high.lacking).without(j.catchingUp(high, w.Due))
 		for _, p := range low.processes {
-			if p.Attempt.N == 1 && waited.touch(p.Started, p.Started) && (high.Uses == nil || !high.lackingOn[p.Member].touch(p.Started-spare, p.Started)) && slices.Contains(high.on, p.Member) {
+			fitted := high.Uses == nil || !high.lackingOn[p.Member].touch(p.Started-spare, p.Started)
+			if p.Attempt.N == 1 && waited.touch(p.Started, p.Started) && fitted && slices.Contains(high.on, p.Member) {
 				j.breach(p.Started, "%s: attempt %v, with priority %d, began on %s while %s, with priority %d, waited for a member from %s to %s",
 					low.name, p.Attempt, low.Priority, p.Member, high.name, high.Priority, promise.Moment(w.Due), promise.Moment(w.Started))
 			}
@@ -152,7 +153,8 @@ func (j *judge) moved(job *job, p *promise.Process) bool {
 			return false
 		}
 		if job.RetryOn == scenario.RetryOnSame {
-			return o.Member != p.Member && !j.divided && j.reachable[o.Member].without(j.off[o.Member]).cover(o.Started, p.Started) && j.absence([]string{o.Member}, o.Started, p.Started) == 0
+			there := j.reachable[o.Member].without(j.off[o.Member]).cover(o.Started, p.Started)
+			return o.Member != p.Member && !j.divided && there && j.absence([]string{o.Member}, o.Started, p.Started) == 0
 		}
 		alone := len(job.on) < 2 || job.Everywhere || job.places() > 1 || j.absence(job.on, o.Started, p.Started) > 0 ||
 			slices.ContainsFunc(job.on, func(m string) bool { return j.off[m].touch(o.Started, p.Started) })

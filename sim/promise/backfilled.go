@@ -14,7 +14,7 @@ type backfill struct {
 	request    *orrerypb.StartBackfillRequest // nil: it is not known
 	executions []*execution
 	cancelled  point
-	stopped    point // when it was cancelled with what runs
+	stopped    point // when it was cancelled together with its running executions
 }
 
 // backfill returns the backfill with an id, and creates it if it is new.

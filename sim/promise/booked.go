@@ -69,6 +69,7 @@ func booked(t *checker) {
 				t.violation(b.at, "the booking %q of %s, made at %s, %s", b.request.GetKey(), j.name, moment(b.at), fault)
 			}
 		}
+		t.checkFiles(j)
 		w.checkSources(j, blocked)
 	}
 }
@@ -135,15 +136,17 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 		return ""
 	}
 	x, stepped := b.runs[0], b.set != end.set && b.request.GetAtNs() == 0 // a step of the time moves those without a time
-	switch v := j.versionAt(end); {
+	switch v, member := j.versionAt(end), b.request.GetMember(); {
 	case len(b.runs) > 1 || b.withdrawn.before(end):
 		return "ran twice, or after it was withdrawn"
 	case !stepped && (end.stamp < b.due || x.due != b.due):
 		return "started at " + Moment(end.at) + " instead of " + Moment(w.wall(b.due))
-	case v == nil || v.def.Disabled || w.ledger().pausedAt(v, end) || slices.ContainsFunc(w.ledger().pauses, func(p pause) bool { return p.from.before(end) && !p.to.before(end) }):
+	case v == nil || v.def.Disabled || w.ledger().pausedAt(v, end) || w.ledger().schedulerPausedAt(end):
 		return "started at " + Moment(end.at) + ", while its job was paused or disabled"
 	case w.orEnd(x.permitted).at > end.at && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonOver:
 		return "became an execution at " + Moment(end.at) + ", when its job had no room"
+	case x.chosen != nil && member != "" && x.chosen[0] != member && (x.pinned || w.tookWork(member, x.firstAssigned())):
+		return "ran on " + x.chosen[0] + ", but its file is on " + member
 	case slices.ContainsFunc(j.bookings, func(o *booking) bool {
 		return o.before(end) && o.set == end.set && b.set == end.set && o.due < b.due && !o.withdrawn.before(end) && (o.runs == nil || end.before(o.runs[0].created))
 	}):
@@ -152,17 +155,24 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 	return ""
 }
 
-// checkSources checks the bookings of a job against the files and messages that there were.
+// tookWork reports whether neither a fault nor a pause kept work from a member at a point.
+func (w *timekeeping) tookWork(member string, p point) bool {
+	return !w.excused.touch(p.wrote, p.at) && w.pausedBetween(w.member(member).coveredBy, p.wrote-w.late, p.at) == nil
+}
+
+// checkSources checks that files and messages are booked, and messages before they are acknowledged. It leaves out jobs
+// that were edited.
 func (w *timekeeping) checkSources(j *job, blocked spans) {
 	const scans = 15 * time.Second // to notice a file, and to see that it has settled
 	v := j.versions[0]
 	watched := len(j.versions) == 1 && !j.deleted.happened() && slices.ContainsFunc(w.Members, func(m Member) bool { return w.watches(m, v) })
 	for _, trigger := range v.def.Triggers {
 		for _, f := range w.Files {
-			if matches, _ := path.Match(trigger.Options["file"], f.Path); matches {
+			matches, _ := path.Match(trigger.Options["file"], f.Path)
+			seen := slices.ContainsFunc(f.Members, func(m string) bool { return w.watches(w.member(m), v) })
+			if matches && watched && seen && f.Begun > v.at+w.skew && f.Complete >= 0 && !w.unknowable.touch(v.at, f.Complete) {
 				settle, _ := time.ParseDuration(cmp.Or(trigger.Options["settle"], "10s"))
-				seen := slices.ContainsFunc(f.Members, func(m string) bool { return w.watches(w.member(m), v) })
-				w.checkFile(j, f, watched && seen && f.Begun > v.at+w.skew && f.Complete >= 0 && !w.unknowable.touch(v.at, f.Complete), settle+scans)
+				w.checkFileBooked(j, f, settle+scans)
 			}
 		}
 		for _, m := range w.Messages {
@@ -189,25 +199,36 @@ func (t *checker) watches(m Member, v *version) bool {
 	return t.InCore(m.Name) && t.suits(m, v, t.orEnd()) && t.pausedBetween(m.coveredBy, 0, t.End) == nil
 }
 
-// checkFile checks that a file is booked at most once, or once by each member for a job that runs on all, and only when it is
-// complete. If it is required, that must be within some time of a calm cluster.
-func (w *timekeeping) checkFile(j *job, f File, required bool, within time.Duration) {
-	w.checks++
-	var by []string
-	deleted := cmp.Or(max(f.Deleted, 0), w.End)
-	next := slices.IndexFunc(w.Files, func(o File) bool { return o.Path == f.Path && o.Begun > f.Begun })
-	for _, b := range j.bookings {
-		if b.request.GetSource() != f.Path || !slices.Contains(f.Members, b.request.GetMember()) || b.wrote < f.Begun || next >= 0 && b.at > w.Files[next].Begun {
-			continue
+// checkFiles checks that a path has no more bookings than it has had complete files. For a job that runs on all members,
+// each member counts its own.
+func (t *checker) checkFiles(j *job) {
+	for i, b := range j.bookings {
+		source, member, left := b.request.GetSource(), b.request.GetMember(), 0
+		sharing := []string{member}
+		for _, f := range t.Files {
+			if f.Path == source && slices.Contains(f.Members, member) && 0 <= f.Complete && f.Complete <= b.at {
+				if left++; b.version.def.Targets != orrery.TargetsAll && len(f.Members) > len(sharing) {
+					sharing = f.Members
+				}
+			}
 		}
-		each := b.version.def.Targets == orrery.TargetsAll
-		rewritten := slices.ContainsFunc(w.Files, func(o File) bool { return o.Path == f.Path && o.Begun < f.Begun }) // it may be the former one's
-		if !rewritten && (f.Complete < 0 || b.at < f.Complete || len(by) > 0 && (!each || slices.Contains(by, b.request.GetMember()))) {
-			w.violation(b.at, "%s started %s at %s, before it was complete or for the second time", f.Path, j.name, moment(b.at))
+		for _, o := range j.bookings[:i+1] {
+			if o.request.GetSource() == source && slices.Contains(sharing, o.request.GetMember()) {
+				left--
+			}
 		}
-		by = append(by, b.request.GetMember())
+		if member != "" && len(t.Files) > 0 && left < 0 {
+			t.violation(b.at, "%s started %s at %s, before it was complete or for the second time", source, j.name, moment(b.at))
+		}
 	}
-	if limit := w.excused.calm(f.Complete, within); required && by == nil && limit < min(deleted, w.requiredUntil()) {
+}
+
+// checkFileBooked checks that a complete file is booked within some time of a calm cluster, unless it is deleted before.
+func (w *timekeeping) checkFileBooked(j *job, f File, within time.Duration) {
+	w.checks++
+	limit, until := w.excused.calm(f.Complete, within), cmp.Or(max(f.Deleted, 0), w.End)
+	booked := slices.ContainsFunc(j.bookings, func(b *booking) bool { return b.request.GetSource() == f.Path && f.Complete <= b.at && b.at <= limit })
+	if !booked && limit < min(until, w.requiredUntil()) {
 		w.violation(limit, "%s was complete at %s, but had not started %s by %s", f.Path, moment(f.Complete), j.name, moment(limit))
 	}
 }

@@ -165,6 +165,11 @@ func (l *ledger) pausedAt(v *version, p point) bool {
 	return l.windows(l.catalogAt(p), v.coveredBy, p.stamp, p.stamp) != nil
 }
 
+// schedulerPausedAt reports whether the scheduler was paused just before a point.
+func (l *ledger) schedulerPausedAt(p point) bool {
+	return slices.ContainsFunc(l.pauses, func(s pause) bool { return s.from.before(p) && !s.to.before(p) })
+}
+
 // pausedBetween returns when some pauses were in force within a period, by a correct clock.
 func (h *History) pausedBetween(covers coverage, from, to time.Duration) (all []span) {
 	l := h.ledger()

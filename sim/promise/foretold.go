@@ -20,14 +20,14 @@ type warning struct {
 }
 
 func (r *reader) warned(j *job, e *orrerypb.Event) {
-	told := warning{point: r.point, date: orrery.Date(e.GetDate()), by: e.GetDueNs()}
+	report := warning{point: r.point, date: orrery.Date(e.GetDate()), by: e.GetDueNs()}
 	own, members := j.current().def.Notify.Receivers(r.config.Notify, orrery.Occasion{News: orrery.NewsLate})
 	for _, wants := range []bool{own, members != orrery.AudienceNone} {
 		if wants {
-			told.receivers++
+			report.receivers++
 		}
 	}
-	j.warnings = append(j.warnings, told)
+	j.warnings = append(j.warnings, report)
 	r.trouble(j, orrery.NewsLate)
 }
 
@@ -45,8 +45,8 @@ func foretold(t *checker) {
 		if !t.covers(j.name) {
 			continue
 		}
-		for i, told := range j.warnings {
-			w.checkWarning(j, told, j.warnings[:i])
+		for i, report := range j.warnings {
+			w.checkWarning(j, report, j.warnings[:i])
 		}
 		for _, v := range j.versions {
 			if v.def.FinishBy != "" && !v.def.Disabled {
@@ -59,25 +59,25 @@ func foretold(t *checker) {
 	}
 }
 
-func (w *timekeeping) checkWarning(j *job, told warning, earlier []warning) {
+func (w *timekeeping) checkWarning(j *job, report warning, earlier []warning) {
 	w.checks++
-	v, by := j.versionAt(told.point), w.wall(told.by)
+	v, by := j.versionAt(report.point), w.wall(report.by)
 	late := func(known point) bool {
-		return (&outlook{w.checker, told.date, known, told.stamp, 100 + medianError}).misses(j.name, told.by)
+		return (&outlook{w.checker, report.date, known, report.stamp, 100 + medianError}).misses(j.name, report.by)
 	}
 	fault := ""
 	switch {
 	case slices.ContainsFunc(earlier, func(e warning) bool {
-		return e.by == told.by && (e.set == told.set || !w.unknowable.touch(e.at, told.at))
+		return e.by == report.by && (e.set == report.set || !w.unknowable.touch(e.at, report.at))
 	}):
 		fault = "for the second time"
-	case v == nil || v.def.Disabled || w.finishAfter(v, told.by-1) != told.by:
+	case v == nil || v.def.Disabled || w.finishAfter(v, report.by-1) != report.by:
 		fault = "although it does not promise that"
-	case !late(told.point) && !late(w.pointAt(told.wrote-time.Second)): // the leader judges what it has applied
+	case !late(report.point) && !late(w.pointAt(report.wrote-time.Second)): // the leader judges what it has applied
 		fault = "although it could still finish in time"
 	}
 	if fault != "" {
-		w.violation(told.at, "%s was reported at %s to be late for %s, %s", j.name, moment(told.at), moment(by), fault)
+		w.violation(report.at, "%s was reported at %s to be late for %s, %s", j.name, moment(report.at), moment(by), fault)
 	}
 }
 
@@ -261,8 +261,8 @@ func (t *checker) checkWarningsSent(j *job) {
 			rows[e.ID] = true
 		}
 	}
-	for _, told := range j.warnings {
-		if wanted += told.receivers; max(told.at, t.Healed)+leaderWithin < t.requiredUntil() {
+	for _, report := range j.warnings {
+		if wanted += report.receivers; max(report.at, t.Healed)+leaderWithin < t.requiredUntil() {
 			required = wanted
 		}
 	}

@@ -82,7 +82,8 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 	case c.At < r.Sent:
 		t.violation(c.At, "request %s (%s) was committed at %s, before %s sent it at %s", id, requestText(r.Request), moment(c.At), r.Client, moment(r.Sent))
 	case again && r.Request.GetPutJob().GetRunOnCreate() && command.GetTrigger().GetManual().GetJob() == r.Request.GetPutJob().GetJob().GetName():
-	case r.Request.GetRunForDate() != nil && command.GetTrigger().GetManual().GetJob() == r.Request.GetRunForDate().GetName() && !effective(c, n): // for a job that does not exist, it has no values
+	case r.Request.GetRunForDate() != nil && command.GetTrigger().GetManual().GetJob() == r.Request.GetRunForDate().GetName() && !effective(c, n):
+		// For a job that does not exist, the command has no values.
 	case again, !matchesRequest(r.Request, command):
 		t.violation(c.At, "request %s was committed at %s with other content than %s requested (%s)", id, moment(c.At), r.Client, requestText(r.Request))
 	case r.Request.GetIssuedNs() != 0 && r.Request.GetIssuedNs() != command.GetIssuedNs():

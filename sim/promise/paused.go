@@ -166,7 +166,8 @@ func (t *checker) checkPauseAfter(j *job) {
 			}
 		}
 		if last := i+1 == len(ends) || ends[i+1].closed.at > x.closed.at; last && pausedAt(t.pointAt(x.closed.at)) != want {
-			t.violation(x.closed.at, "after execution %d of %s had %s at %s, its pause_after of %d requires paused=%t", x.id, j.name, outcomeText(x.outcome), moment(x.closed.at), limit, want)
+			t.violation(x.closed.at, "%s was %s after execution %d had %s at %s; its pause_after is %d",
+				j.name, map[bool]string{true: "not paused", false: "paused"}[want], x.id, outcomeText(x.outcome), moment(x.closed.at), limit)
 		}
 	}
 }

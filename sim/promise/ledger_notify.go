@@ -1,0 +1,114 @@
+package promise
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// This file derives from the log which notifications are required.
+
+// startsNotifiedFrom is the version of Apply since which starts are reported too, and ends only where
+// requested. Before it, all ends are reported to the members' receiver.
+const startsNotifiedFrom = 2
+
+func (r *reader) requireStart(x *execution) {
+	if r.raised < startsNotifiedFrom || x.version == nil {
+		return
+	}
+	own, members := x.version.def.Notify.NotifiesStart(r.config.Notify)
+	r.require(x, store.NotificationBefore, own, members)
+	if r.raised >= newsFrom && x.version.def.Notify.SlowAfter > 0 {
+		if own, members := x.version.def.Notify.Receivers(r.config.Notify, orrery.Occasion{News: orrery.NewsSlow}); own || members != orrery.AudienceNone {
+			x.slowAfter = x.version.def.Notify.SlowAfter
+		}
+	}
+}
+
+func (r *reader) requireEnd(x *execution) {
+	switch {
+	case x.outcome == orrery.OutcomeSkipped:
+	case r.raised < startsNotifiedFrom:
+		r.require(x, store.NotificationAfter, false, true)
+	case x.version == nil:
+	case r.raised < newsFrom:
+		own, members := x.version.def.Notify.NotifiesEnd(r.config.Notify, x.outcome)
+		r.require(x, store.NotificationAfter, own, members)
+	default:
+		r.requireNews(x, store.NotificationAfter, r.endOf(x))
+	}
+	if x.outcome != orrery.OutcomeSkipped {
+		x.job.ended = x.outcome
+	}
+}
+
+func (r *reader) require(x *execution, kind string, own, members bool) {
+	if own {
+		x.notifications = append(x.notifications, requiredNotification{r.at, kind, true})
+	}
+	if members {
+		x.notifications = append(x.notifications, requiredNotification{r.at, kind, false})
+	}
+}
+
+// newsFrom is the version of Apply that introduced notifications about problems of jobs.
+const newsFrom = 5
+
+func (r *reader) requireNews(x *execution, kind string, o orrery.Occasion) bool {
+	if x.version == nil {
+		return false
+	}
+	own, members := x.version.def.Notify.Receivers(r.config.Notify, o)
+	r.require(x, kind, own, members != orrery.AudienceNone)
+	return own || members != orrery.AudienceNone
+}
+
+// endOf returns what to report about the end of an execution. The first success after a problem
+// is the recovery, unless another execution is slow.
+func (r *reader) endOf(x *execution) orrery.Occasion {
+	o := orrery.Occasion{Ended: x.outcome}
+	if x.slow.happened() {
+		x.job.slow--
+	}
+	switch x.outcome {
+	case orrery.OutcomeFailed, orrery.OutcomeLost:
+		o.News = orrery.NewsFailure
+		if len(x.attempts) == 0 && !x.missed.happened() {
+			o.News |= orrery.NewsMissed
+		}
+		r.trouble(x.job, o.News)
+	case orrery.OutcomeSucceeded:
+		if x.job.slow == 0 {
+			r.trouble(x.job, 0)
+			o.Recovers, x.job.trouble, x.job.missed = x.job.trouble, 0, 0
+		}
+	}
+	return o
+}
+
+// trouble adds a problem of a job. Problems from before version 5 count only as failures.
+func (r *reader) trouble(j *job, news orrery.News) {
+	if j.trouble == 0 && (j.ended == orrery.OutcomeFailed || j.ended == orrery.OutcomeLost) {
+		j.trouble = orrery.NewsFailure
+	}
+	j.trouble |= news
+}
+
+// missed handles an execution that did not start, or a record of due times for which there was
+// no execution.
+func (r *reader) missed(e *orrerypb.Event) {
+	var x *execution
+	if e.GetSkippedToNs() == 0 {
+		x = r.execution(e)
+	} else {
+		j := r.job(e)
+		x = &execution{id: orrery.ExecutionID(e.GetExecution()), job: j, version: j.version(e.GetVersion()), created: r.point}
+		r.gaps = append(r.gaps, x)
+	}
+	x.missed = r.point
+	r.trouble(x.job, orrery.NewsMissed)
+	reported := x.job.missed != 0 && r.stamp-x.job.missed < int64(store.MissedAgain)
+	if !reported && r.requireNews(x, store.NotificationMissed, orrery.Occasion{News: orrery.NewsMissed}) {
+		x.job.missed = r.stamp
+	}
+}
