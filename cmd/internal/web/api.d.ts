@@ -37,7 +37,7 @@ export interface AuditRow {
   version?: number;
   /** execution that was started or cancelled */
   execution?: string;
-  /** affected calendar, pause, secret, member or server */
+  /** affected calendar, pause, resource, booking, secret, member or server */
   about?: string;
   /** log index of the change, as in the response to the write */
   index: number;
@@ -81,6 +81,24 @@ export interface BeginEvent {
   member: string;
   index: number;
   missed?: boolean;
+}
+
+export interface Booking {
+  job: string;
+  key: string;
+  /** when it is due; once it has ended, when it ended */
+  at: string;
+  state: "waiting" | "started" | "succeeded" | "failed" | "lost" | "cancelled" | "skipped";
+  /** absent while it waits, or if it was cancelled */
+  execution?: string;
+  /** only while it waits; afterwards its execution has them */
+  values?: Array<Value>;
+  /** the call, file or topic; absent if a user booked it */
+  source?: string;
+  /** member that has the file */
+  member?: string;
+  /** name of the API token */
+  by?: string;
 }
 
 export interface BulkDone {
@@ -182,7 +200,7 @@ export interface ChainRuns {
 
 export interface Change {
   /** absent for a job */
-  kind?: "calendar" | "pause";
+  kind?: "calendar" | "pause" | "resource";
   name: string;
   action: "create" | "update" | "delete" | "none";
   /** fields that an update changes */
@@ -210,6 +228,12 @@ export interface Change {
 export interface Child {
   job_name: string;
   execution: string;
+}
+
+export interface Claim {
+  job: string;
+  execution: string;
+  amount: number;
 }
 
 export interface ClusterConfig {
@@ -336,7 +360,7 @@ export interface Event {
   at: string;
   kind: string;
   job_name?: string;
-  /** calendar or pause */
+  /** calendar, pause, resource, or key of a booking */
   name?: string;
   version?: number;
   execution?: string;
@@ -376,7 +400,7 @@ export interface Execution {
   /** latest attempt, from 1; 0 if there is none */
   attempt: number;
   output_truncated: boolean;
-  cause: "scheduled" | "catch_up" | "manual" | "chain" | "backfill" | "boot";
+  cause: "scheduled" | "catch_up" | "manual" | "chain" | "backfill" | "boot" | "booking" | "repair";
   state: "queued" | "running" | "backoff" | "cancelling" | "succeeded" | "failed" | "lost" | "cancelled" | "skipped";
   /** why it ended or did not run */
   reason?: string;
@@ -409,6 +433,23 @@ export interface Execution {
   retry_at?: string;
   /** executions that this one triggered; only when a single execution is requested */
   children?: Array<Child>;
+  /** its parameters; only when a single execution is requested */
+  values?: Array<Value>;
+  /** what its last attempt hands to the jobs that need it */
+  results?: Record<string, string>;
+  /** key of its booking */
+  booking?: string;
+  /** the call, file or topic that booked it */
+  source?: string;
+  /** execution that this one replaces */
+  repairs?: string;
+  repaired_by?: string;
+  /** it was marked as done, and did not run */
+  marked?: boolean;
+  /** name of the API token that booked, retried or marked it */
+  by?: string;
+  /** pause that skipped it, or that its failure began */
+  pause?: string;
 }
 
 export interface ExecutionDigest {
@@ -511,7 +552,7 @@ export interface Job {
   displayname: string;
   /** time zone of the schedule, such as Europe/Berlin. Default: the zone named in the schedule, or the cluster's */
   timezone: string;
-  /** when the job runs. Required unless parent_job or needs is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs */
+  /** when the job runs. Required unless parent_job, needs, params or triggers is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs */
   schedule: string;
   /** person or team responsible */
   owner: string;
@@ -605,6 +646,14 @@ export interface Job {
   wait_for?: Array<Need>;
   /** time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that */
   finish_by?: string;
+  /** parameters of a run, by name */
+  params?: Record<string, Param>;
+  /** calls, files and messages that start the job */
+  triggers?: Array<Trigger>;
+  /** amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB' */
+  uses?: Record<string, string>;
+  /** pause the job after this many failures in a row; 0 is never */
+  pause_after?: number;
   /** number of ended executions to keep, in addition to the latest failure */
   history?: number;
   /** webhooks of the job, and when to send notifications */
@@ -617,6 +666,8 @@ export interface Job {
   skip_count?: number;
   /** time of the last skip */
   last_skip?: string | null;
+  /** pause that holds the job now, or its next due time */
+  paused_by?: string;
   /** human-readable description of the schedule */
   schedule_text?: string;
   /** version of the definition, also in the ETag; use it with If-Match */
@@ -671,6 +722,8 @@ export interface Member {
   /** number of jobs that can run here concurrently; an HTTP call counts as 1/32; 0 is unknown */
   slots?: number;
   version?: string;
+  /** what it has besides slots; only the leader knows */
+  resources?: Record<string, number>;
 }
 
 export interface MemberWhy {
@@ -692,8 +745,8 @@ export interface MissedJob {
 }
 
 export interface Mistake {
-  /** set if job is the name of a calendar or pause */
-  kind?: "calendar" | "pause";
+  /** set if job is the name of one of these */
+  kind?: "calendar" | "pause" | "resource";
   /** name of the job; absent if it has none or the error concerns the whole text */
   job?: string;
   /** path of the field, such as retry.backoff.max */
@@ -735,6 +788,8 @@ export interface Named {
   calendar?: string;
   /** name of the pause */
   pause?: string;
+  /** name of the resource */
+  resource?: string;
   /** what it is for */
   description?: string;
   /** '2027-05-06', '2027-12-24..2027-12-31' or yearly '12-25', each optionally followed by a name; or weekdays, such as 'SAT,SUN' or 'MON#2' */
@@ -759,10 +814,12 @@ export interface Named {
   members?: Record<string, string>;
   /** which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire */
   missed?: "" | "skip" | "once" | "all";
+  /** how much of it the cluster has; 0 stops all jobs that use it */
+  capacity?: string;
 }
 
 export interface NamedView {
-  kind: "calendar" | "pause";
+  kind: "calendar" | "pause" | "resource";
   name: string;
   definition: Named;
   /** also in the ETag; use it with If-Match */
@@ -774,12 +831,14 @@ export interface NamedView {
   text: string;
   /** valid but probably unintended settings */
   warnings?: Array<string>;
-  /** of a calendar: the first jobs and pauses that use it */
+  /** of a calendar or resource: the first jobs and pauses that use it */
   users?: Array<string>;
   /** total number of users */
   all_users?: number;
   /** of a pause: the current or next window; absent if none is left */
   window?: Window | null;
+  /** of the current version of a resource */
+  usage?: Usage | null;
 }
 
 export interface Need {
@@ -819,6 +878,8 @@ export interface Outlook {
   pauses: Array<Window>;
   /** absent unless a backfill is in progress */
   backfill?: BackfillJob | null;
+  /** number of bookings that wait */
+  bookings?: number;
 }
 
 export interface OutputEvent {
@@ -838,7 +899,7 @@ export interface Overview {
   /** source of this status: the leader, if reachable */
   member: string;
   /** what each problem is about, in the same order; older releases send none */
-  problem_kinds: ("cluster" | "job" | "pause" | "calendar")[];
+  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource")[];
   /** empty if this member knows no leader */
   leader: string;
   /** when this member learned of the leader */
@@ -892,6 +953,21 @@ export interface Overview {
   last_hour: Ends;
   /** the last hour in periods of ten minutes, oldest first; the last one ends with the current minute */
   failures?: Array<Failures>;
+}
+
+export interface Param {
+  /** type of the value */
+  type?: "text" | "number" | "boolean" | "date";
+  /** the accepted values */
+  choices?: Array<string>;
+  /** without it, a value is required; '""' makes any type optional */
+  default?: string | null;
+  /** path to the value in a call, a message or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name */
+  from?: string;
+  /** encrypt the value, and mask it wherever it is shown */
+  secret?: boolean;
+  /** description, shown in forms */
+  about?: string;
 }
 
 export interface Parent {
@@ -1256,7 +1332,7 @@ export interface Status {
   /** source of this status: the leader, if reachable */
   member: string;
   /** what each problem is about, in the same order; older releases send none */
-  problem_kinds: ("cluster" | "job" | "pause" | "calendar")[];
+  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource")[];
   /** empty if this member knows no leader */
   leader: string;
   /** when this member learned of the leader */
@@ -1345,6 +1421,23 @@ export interface TestRunStart {
   timeout: number;
 }
 
+export interface Trigger {
+  /** key of the callers, as 'secret://NAME' */
+  call?: string;
+  /** pattern of files, such as '/srv/in/*.csv' */
+  file?: string;
+  /** with file: how long it must stay unchanged to count as complete */
+  settle?: string;
+  /** with file: size below which it is not complete */
+  min_size?: string;
+  /** the topic, and how to connect */
+  kafka?: Record<string, string>;
+  /** the subject of a JetStream stream, and how to connect */
+  nats?: Record<string, string>;
+  /** the queue, and how to connect */
+  rabbitmq?: Record<string, string>;
+}
+
 export interface UnplacedJob {
   job: string;
   /** current reason */
@@ -1380,6 +1473,29 @@ export interface Upcoming {
 export interface UpcomingStart {
   job: string;
   at: string;
+}
+
+export interface Usage {
+  capacity: number;
+  used: number;
+  /** the first 100 */
+  holders: Array<Claim>;
+  /** the first 100, in turn */
+  waiting: Array<Claim>;
+  all_waiting: number;
+}
+
+export interface Value {
+  name: string;
+  /** [redacted] if it is secret */
+  text: string;
+  secret?: boolean;
+  /** given for this run, a result of a needed job, a parameter of the chain's first run, or the default */
+  source: "given" | "result" | "root" | "default";
+  /** of a result */
+  job?: string;
+  /** of a result */
+  execution?: string;
 }
 
 export interface Version {

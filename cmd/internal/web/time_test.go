@@ -19,16 +19,24 @@ import (
 // TestCalendarsPausesAndDates follows an operator through the pages, on one agent.
 func TestCalendarsPausesAndDates(t *testing.T) {
 	longtest.Only(t)
-	agent, browser := start(t), browsertest.Start(t)
-	for _, story := range []struct {
-		name string
-		play func(*member, *browsertest.Tab)
-	}{
+	playStories(t, []story{
 		{"a calendar is written and moves a job", editsACalendar}, {"a calendar runs out", warnsOfACalendar},
 		{"a pause is planned", plansAPause}, {"a pause is ended", endsAPause}, {"a job is skipped and disabled", skipsAJob},
 		{"a backfill is cancelled", cancelsABackfill}, {"a run keeps its date", runsForADate},
 		{"a rehearsal misses finish_by", rehearsesFinishBy}, {"a chain has latest starts", readsLatestStarts},
-	} {
+	})
+}
+
+// story is what a user does in one tab.
+type story struct {
+	name string
+	play func(*member, *browsertest.Tab)
+}
+
+// playStories plays them one after the other on a new agent, with times shown in UTC.
+func playStories(t *testing.T, stories []story) {
+	agent, browser := start(t), browsertest.Start(t)
+	for _, story := range stories {
 		t.Run(story.name, func(t *testing.T) {
 			m := *agent
 			m.t = t
@@ -222,7 +230,8 @@ func runsForADate(m *member, b *browsertest.Tab) {
 	m.ask("POST", "v1/jobs", fmt.Sprintf(`{"name":"import","schedule":"@manually","command":"test -e %s"}`, arrived))
 	goTo(b, "jobs/import")
 	b.Press("Run now")
-	pick(b, "For another date than today’s", "2024-02-29")
+	b.Press("For another date, or later")
+	pick(b, "For the date", "2024-02-29")
 	b.Press("Run")
 	b.Says("for 2024-02-29")
 	b.Press("Full log")

@@ -148,7 +148,7 @@ export function address(path, query) {
 
 /**
  * pathOf returns the API path of a definition, or of a resource below it.
- * @param {string} kind job, calendar or pause
+ * @param {string} kind job, calendar, pause or resource
  * @param {string} name
  * @param {string} [below]
  */

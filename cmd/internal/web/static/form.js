@@ -7,7 +7,7 @@ import { h, show } from "./dom.js";
 
 /**
  * labelled puts a label above a control.
- * @param {string} label
+ * @param {Child} label
  * @param {Child} control
  */
 export const labelled = (label, control) => h("label", { class: "field" }, h("span", null, label), control);
@@ -28,10 +28,11 @@ export const choice = (control, label) => h("label", { class: "choice" }, contro
  * @param {() => Promise<unknown>} o.act
  * @param {() => Promise<Child>} [o.preview] is called at first and after each input, if the fields are valid
  * @param {string} [o.stay] the label of the other button
+ * @returns {Promise<unknown>} the result of act; undefined if the user left
  */
 export const ask = (title, content, o) => openDialog(title, (close) => {
   const notes = h("div", { role: "status" });
-  const button = h("button", { class: "primary" }, o.does);
+  const button = h("button", { class: "primary", autofocus: true }, o.does);
   let asked = 0;
   /** @param {() => Promise<Child>} request only the answer to the latest is shown */
   async function report(request) {
@@ -45,7 +46,7 @@ export const ask = (title, content, o) => openDialog(title, (close) => {
     event.preventDefault();
     if (button.hasAttribute("aria-busy")) return;
     button.setAttribute("aria-busy", "true");
-    await report(() => o.act().then(() => void close()));
+    await report(() => o.act().then((answer) => void close(answer)));
     button.removeAttribute("aria-busy");
   } }, h("h2", null, title), content, notes, h("footer", null, h("button", { type: "button", onclick: () => close() }, o.stay ?? "Cancel"), button));
   preview();

@@ -13,7 +13,7 @@ export const isBad = ({ state }) => state === "failed" || state === "lost";
 
 /** causes has a label for each cause of an execution. */
 export const causes = /** @type {Record<string, string>} */ ({
-  scheduled: "scheduled", catch_up: "caught up", manual: "by hand", chain: "after another job", backfill: "backfill", boot: "start of its member",
+  scheduled: "scheduled", catch_up: "caught up", manual: "by hand", chain: "after another job", backfill: "backfill", boot: "start of its member", booking: "booked", repair: "repair",
 });
 
 /**
@@ -64,6 +64,7 @@ const reasons = /** @type {Record<string, string>} */ ({
   disabled: "the job was disabled", deleted: "the job was deleted", cut_off: "its member lost the leader", silent: "its member stopped responding",
   restarted: "its member was restarted", refused: "its member refused it", shutdown: "its member was stopped", start_failed: "it could not be started", unplaced: "no matching member",
   early: "before its starts_at", over: "the job had expired or was done", restored: "a backup was restored", unmet: "it waited too long for other jobs",
+  parameters: "its parameters did not fit", results: "its results could not be read",
 });
 
 /**
@@ -138,10 +139,20 @@ export const executionAddress = (job, id) => jobAddress(job, `/executions/${enco
 
 /**
  * editAddress is the editor's page for a definition.
- * @param {string} kind job, calendar or pause
+ * @param {string} kind job, calendar, pause or resource
  * @param {string} name
  */
 export const editAddress = (kind, name) => `#/${kind}s/${encodeURIComponent(name)}/edit`;
+
+/** sections names the page that lists each kind of definition. */
+export const sections = /** @type {Record<string, string>} */ ({ job: "jobs", calendar: "calendar", pause: "calendar", resource: "cluster" });
+
+/**
+ * newAddress is the editor's page for a new definition.
+ * @param {string} kind
+ * @param {string} [template]
+ */
+export const newAddress = (kind, template = kind === "job" ? "" : kind) => `#/${kind === "job" ? "" : `${sections[kind]}/`}new${template && `?template=${template}`}`;
 
 /**
  * jobTable renders rows that each begin with a job.

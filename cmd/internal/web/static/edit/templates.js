@@ -65,6 +65,23 @@ start_deadline: 3h      # it waits no longer
 finish_by: "07:00"      # notifies as soon as this cannot hold
 command: echo "the run for $ORRERY_DATE"
 `],
+  params: ["With parameters", `name: my-job
+params:                 # commands find them as variables
+  customer: {type: number, about: "without a default, it is required"}
+  format: {choices: [pdf, xml], default: pdf}
+command: echo "a report for $customer as $format"
+`],
+  file: ["For each file", `name: my-job
+triggers:               # or call, kafka, nats, rabbitmq
+- file: /srv/in/*.csv
+params: {path: {}}
+pause_after: 3          # failures in a row
+command: |
+  echo "rows=$(wc -l < "$path")" >> "$ORRERY_RESULTS"
+`],
+  resource: ["A resource", `resource: db1           # jobs ask for it with uses: {db1: 1}
+capacity: 1             # 1 is a lock; 0 stops all jobs that use it
+`],
   calendar: ["A calendar", `calendar: holidays
 dates:                  # a date or a range, then its name
 - 01-01 New Year        # without a year: every year

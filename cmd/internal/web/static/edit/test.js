@@ -1,10 +1,11 @@
 // A test run of the text in the editor, with its output.
 
 import { events, Problem } from "../api.js";
-import { confirm } from "../dialog.js";
 import { h, show } from "../dom.js";
+import { ask } from "../form.js";
 import { classes, read } from "../output/ansi.js";
 import { joiner } from "../output/read.js";
+import { valueLines } from "../params.js";
 import { badge, lasting, reasonText } from "../parts.js";
 import { plural, span } from "../time.js";
 
@@ -31,6 +32,7 @@ export function testRun(o) {
   let tested = "";
   let where = "";
   let agreed = false;
+  const params = valueLines("Parameters");
   o.signal.addEventListener("abort", () => running?.abort());
 
   /** @param {string} text the current text */
@@ -38,9 +40,12 @@ export function testRun(o) {
 
   /** @param {string} text */
   async function start(text) {
-    agreed ||= await confirm("Start a test run?", [h("p", null, "This really runs the job as it is written here, once, on one member."),
-      h("p", null, "It is not saved, no job runs after it, and nobody is notified.")], "Start");
-    if (!agreed || o.signal.aborted) return;
+    const hasParams = /^(params|[\s{,]*"params"):/m.test(text);
+    const values = agreed && !hasParams ? {} : await ask("Start a test run?", [h("p", null, "This really runs the job as it is written here, once, on one member."),
+      h("p", null, "It is not saved, no job runs after it, and nobody is notified."), hasParams && params.node], { does: "Start", act: async () => (hasParams ? params.values() : {}) });
+    if (!values || o.signal.aborted) return;
+    agreed = true;
+    const query = new URLSearchParams(Object.entries(values).map(([name, value]) => [`params[${name}]`, value]));
     running?.abort();
     const mine = (running = new AbortController());
     const lines = output();
@@ -51,19 +56,20 @@ export function testRun(o) {
     show(tools, h("button", { class: "small", onclick: () => mine.abort() }, "Stop"));
     node.hidden = false;
     node.scrollIntoView({ block: "nearest" });
-    follow(text, lines, mine); // not awaited, so that the button can start another run
+    follow(text, query, lines, mine); // not awaited, so that the button can start another run
   }
 
   /**
    * @param {string} text
+   * @param {URLSearchParams} query
    * @param {ReturnType<typeof output>} lines
    * @param {AbortController} mine
    */
-  async function follow(text, lines, mine) {
+  async function follow(text, query, lines, mine) {
     /** @type {import("../dom.js").Child} */
     let outcome = badge("lost", "connection lost");
     try {
-      await events("v1/jobs:test", { body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal }, (kind, data) => {
+      await events("v1/jobs:test", { query, body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal }, (kind, data) => {
         if (kind === "output") lines.add({ text: data.data, stream: data.stream });
         if (kind === "end") outcome = ending(data);
         if (kind !== "start") return;

@@ -45,6 +45,7 @@ export function head(summary, refresh) {
       job.description && h("p", { class: "description" }, linked(job.description)),
       h("p", { class: "soft facts-line" }, h("span", { class: "schedule", title: job.schedule || job.schedule_text }, job.schedule_text || job.schedule || "no schedule"),
         owner && h("span", null, "owned by ", mail ? h("a", { href: mail }, owner) : owner),
+        job.uses && h("span", null, "uses ", Object.entries(job.uses).map(([resource, amount]) => `${resource}: ${amount}`).join(", ")),
         describeNotify(job) && h("span", null, describeNotify(job)),
         job.updated_at && h("span", null, "changed ", h("a", { href: jobAddress(name, "?tab=versions") }, time(job.updated_at, { ago: true }))))),
     h("div", { class: "actions", "data-key": "actions" },
@@ -99,7 +100,7 @@ function sentence({ job, runs, last, failing }) {
   const how = latest && [h("span", { class: isBad(latest) ? "bad" : latest.state === "succeeded" ? "good" : null }, words[latest.state] ?? latest.state, time(latest.at, { ago: true })), isBad(latest) && latest.why && `: ${latest.why}`];
   return [
     open ? ["Running for ", lasting(open.started_at), open.node_name && ` on ${open.node_name}`, ". ", how && [how, "."]]
-      : [how ?? "Never ran", job.disabled ? ". It is disabled" : due, "."],
+      : [how ?? "Never ran", job.disabled ? ". It is disabled" : job.paused_by ? ". It is paused" : due, "."],
     failed > (failing?.failures ?? 0) && ended.length > 1 && ` ${failed === ended.length ? "All" : failed} of the last ${ended.length} runs failed.`,
     last?.state === "queued" && h("span", { class: "amber" }, ` Waiting since `, time(last.created_at), waits && `: ${waits}`, "."),
     last?.state === "skipped" && h("span", { class: "amber" }, ` Skipped `, time(last.finished_at, { ago: true }), reasonText(last) && `: ${reasonText(last)}`, "."),

@@ -6,6 +6,7 @@ import { h } from "../dom.js";
 import { ask, choice, labelled } from "../form.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
+import { paramFields } from "../params.js";
 import { action, jobAddress, time, undoable } from "../parts.js";
 import { cluster } from "../state.js";
 import { addDays, fields, plural } from "../time.js";
@@ -71,14 +72,16 @@ function backfill(job) {
   const [from, to] = [-7, -1].map((days) => h("input", { type: "date", required: true, value: addDays(today, days) }));
   const parallel = h("input", { type: "number", required: true, min: 1, max: 512, value: "1" });
   const latestFirst = h("input", { type: "checkbox" });
+  const params = paramFields(job);
   const others = (job.wait_for ?? []).map((need) => h("input", { type: "checkbox", name: need.job }));
   /** @returns {Promise<Backfill[]>} */
   const send = (/** @type {boolean} */ dry) => post("v1/backfills", {
-    jobs: [...others.filter((box) => box.checked).map((box) => box.name), job.name], from: from.value, to: to.value, parallel: Number(parallel.value), latest_first: latestFirst.checked,
+    jobs: [...others.filter((box) => box.checked).map((box) => box.name), job.name], from: from.value, to: to.value, parallel: Number(parallel.value), latest_first: latestFirst.checked, params: params.values(),
   }, { dry_run: dry });
   ask(`Backfill ${job.name}`, [
     h("p", null, "Runs the due times of past dates, with today’s definition. Regular runs go first."),
     h("div", { class: "bar" }, labelled("First date", from), labelled("Last date", to), labelled("At once", parallel)),
+    params.node,
     h("fieldset", { "aria-label": "Options" }, choice(latestFirst, "Latest first"), others.map((box) => choice(box, `Also ${box.name}, and wait for it`))),
   ], {
     does: "Backfill", act: () => send(false),

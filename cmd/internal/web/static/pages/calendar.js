@@ -1,9 +1,9 @@
 // The calendar page: when are many jobs due, and which days and hours are off?
 
 import { get } from "../api.js";
-import { definitions } from "../calendar/definitions.js";
 import { chart, free, map, minutes, offTimes, sentence, shown } from "../calendar/heatmap.js";
 import { moveMinute } from "../calendar/move.js";
+import { definitions } from "../definitions.js";
 import { h, show } from "../dom.js";
 import { subscribe } from "../live.js";
 import { panel } from "../panel.js";
@@ -158,7 +158,7 @@ export function open(page) {
   drawHead();
   return {
     node: h("div", { class: "calendar" }, h("header", { class: "head" }, h("div", null, h("h1", null, "Calendar"), said), turns), bar, heat.node,
-      h("div", { class: "columns definitions" }, definitions("calendar", page.signal).node, definitions("pause", page.signal).node), detail.node),
+      h("div", { class: "columns" }, definitions("calendar", page.signal).node, definitions("pause", page.signal).node), detail.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
       const days = (/** @type {URLSearchParams} */ of) => ["from", "search", "job", "frequent"].map((name) => of.get(name) ?? "").join("\n");
       const same = days(now) === days(query);

@@ -1,9 +1,10 @@
-// The cluster page: members, quorum, pauses, settings and the audit log.
+// The cluster page: members, quorum, pauses, resources, settings and the audit log.
 
 import { resumeChanges } from "../actions.js";
 import { address, get, post, request } from "../api.js";
 import { quorum, table, verdict, versions } from "../cluster/members.js";
 import { change, settings } from "../cluster/settings.js";
+import { definitions } from "../definitions.js";
 import { confirm } from "../dialog.js";
 import { h, show } from "../dom.js";
 import { panel } from "../panel.js";
@@ -61,7 +62,7 @@ export async function open(page) {
   const again = setInterval(() => document.hidden || document.querySelector("dialog[open]") || members.refresh(), often);
   page.signal.addEventListener("abort", () => clearInterval(again));
   return {
-    node: h("div", { class: "cluster" }, head, members.node, h("div", { class: "columns" }, config.node, h("div", null, pauses, snapshot)), did.node),
+    node: h("div", { class: "cluster" }, head, members.node, h("div", { class: "columns" }, config.node, h("div", null, pauses, definitions("resource", page.signal).node, snapshot)), did.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
       query = now;
       did.refresh();
@@ -132,6 +133,7 @@ const words = /** @type {Record<string, string>} */ ({
   create_job: "created", update_job: "changed", delete_job: "deleted", enable_job: "enabled", disable_job: "disabled", run_job: "ran", test_job: "started a test run of", backfill_job: "backfilled", clear_history: "cleared the history of", cancel_execution: "cancelled",
   pause_schedule: "paused the schedule", resume_schedule: "resumed the schedule", pause_writes: "paused job changes", resume_writes: "resumed job changes", set_config: "changed the settings",
   put_calendar: "saved the calendar", delete_calendar: "deleted the calendar", put_pause: "saved the pause", delete_pause: "deleted the pause", resume_pause: "ended the pause", cancel_backfill: "cancelled the backfill of",
+  put_resource: "saved the resource", delete_resource: "deleted the resource", retry_execution: "retried", mark_done: "marked as done", cancel_booking: "cancelled a booking of",
   set_secret: "set the secret", remove_secret: "removed the secret", leave: "made a member leave", join: "made a member rejoin", drain_member: "drained", undrain_member: "undrained", remove_member: "removed the member", remove_server: "removed the raft server",
   transfer_leadership: "transferred leadership", take_snapshot: "took a snapshot", save_recording: "saved the recording of", restore_snapshot: "restored a snapshot",
 });

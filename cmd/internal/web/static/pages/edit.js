@@ -1,4 +1,4 @@
-// The editor of jobs, calendars and pauses: saving, deleting, and resolving conflicts.
+// The editor of jobs, calendars, pauses and resources: saving, deleting, and resolving conflicts.
 
 import { run } from "../actions.js";
 import { get, pathOf, Problem, request } from "../api.js";
@@ -12,13 +12,13 @@ import { testRun } from "../edit/test.js";
 import { subscribe } from "../live.js";
 import { go } from "../navigation.js";
 import { notifyBoxes } from "../notifications.js";
-import { action, empty, jobAddress, time } from "../parts.js";
+import { action, empty, jobAddress, newAddress, sections, time } from "../parts.js";
 import { rehearse } from "../rehearse/form.js";
 
 /** @typedef {{text: string, began: Definition}} Draft */
 /** @typedef {{kind: string, name: string}} Subject what is edited; a new one has no name */
 
-const kinds = ["job", "calendar", "pause"];
+const kinds = Object.keys(sections);
 
 /** @param {import("../navigation.js").Page} page */
 export async function open(page) {
@@ -30,19 +30,13 @@ export async function open(page) {
     began = await initialText(subject, page.query, page.signal);
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 404) throw error;
-    return { node: h("div", null, h("h1", null, subject.name || page.query.get("copy")), empty(`There is no ${kind} with this name.`, h("a", { href: newAddress(kind, kind === "job" ? "" : kind) }, "Create one"))) };
+    return { node: h("div", null, h("h1", null, subject.name || page.query.get("copy")), empty(`There is no ${kind} with this name.`, h("a", { href: newAddress(kind) }, "Create one"))) };
   }
   return { node: form(page, subject, began) };
 }
 
-/**
- * @param {string} kind
- * @param {string} template
- */
-const newAddress = (kind, template) => `#/${kind === "job" ? "" : "calendar/"}new${template && `?template=${template}`}`;
-
 /** home is the page that shows a definition, or lists those of its kind. */
-const home = (/** @type {Subject} */ { kind, name }) => (kind !== "job" ? "#/calendar" : name ? jobAddress(name) : "#/jobs");
+const home = (/** @type {Subject} */ { kind, name }) => (kind === "job" && name ? jobAddress(name) : `#/${sections[kind]}`);
 
 /**
  * subjectOf reads what a text defines. Without a name, it is taken for a job.
@@ -208,7 +202,7 @@ function form(page, subject, began) {
         h("button", { type: "button", title: "Compare tomorrow with and without this change; nothing is started", onclick: () => rehearse(field.text()) }, "Rehearse it"),
         isJob ? testing : subject.name && action({ label: "Delete", class: "danger", scope: "write", act: remove }), saving)),
     !subject.name && !page.query.has("copy") && !page.query.has("yaml") && h("div", { class: "templates", role: "navigation", "aria-label": "Templates" },
-      Object.entries(templates).map(([key, [name, text]]) => (subjectOf(text).kind === "job") === isJob && h("a", { class: "button small", href: newAddress(subject.kind, key), "aria-current": key === chosen ? "true" : null }, name))),
+      Object.entries(templates).map(([key, [name, text]]) => sections[subjectOf(text).kind] === sections[subject.kind] && h("a", { class: "button small", href: newAddress(subject.kind, key), "aria-current": key === chosen ? "true" : null }, name))),
     notes,
     h("div", { class: "halves" }, h("div", null, field.node, h("p", { class: "soft keys-line", id: "editor-keys" }, h("kbd", null, "Ctrl S"), " saves, ", isJob && [h("kbd", null, "Ctrl Enter"), " tests, "], h("kbd", null, "Tab"), " indents, ", h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the editor"), isJob && news.node),
       h("div", { class: "aside" }, test.node, result.node)));

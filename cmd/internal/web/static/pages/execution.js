@@ -10,7 +10,7 @@ import { go } from "../navigation.js";
 import { plain } from "../output/ansi.js";
 import { outputPanel } from "../output/panel.js";
 import { panel } from "../panel.js";
-import { action, badge, empty, executionAddress, isBad, isOpen, jobAddress, lasting, strip, time, timed, took } from "../parts.js";
+import { action, badge, editAddress, empty, executionAddress, isBad, isOpen, jobAddress, lasting, strip, time, timed, took } from "../parts.js";
 import { instant, plural, span } from "../time.js";
 
 /** @typedef {import("../dom.js").Child} Child */
@@ -22,6 +22,7 @@ import { instant, plural, span } from "../time.js";
 
 const causes = /** @type {Record<string, string>} */ ({
   scheduled: "Its schedule", catch_up: "Its schedule, caught up", manual: "Run by hand", chain: "Another job has ended", backfill: "Run by hand for the past", boot: "Its member has started",
+  booking: "A booking", repair: "A repair",
 });
 
 /**
@@ -66,6 +67,7 @@ export function open(page) {
     view: () => !loaded ? empty(`There is no execution ${id}, or it is no longer kept.`, h("a", { href: "#/executions" }, "See the latest")) : [
       head(loaded, id, around),
       facts(loaded, around),
+      values(loaded.part),
       (loaded.why?.members?.length ?? 0) > 0 && members(/** @type {Why} */ (loaded.why)),
       loaded.part.state !== "skipped" && course(loaded.parts, {
         chosen: loaded.part, all, address: (n) => `${executionAddress(/** @type {Loaded} */ (loaded).part.job_name, id)}?slot=${n}`,
@@ -130,6 +132,9 @@ function head(loaded, id, around) {
   const job = part.job_name;
   const [first, more] = sentence(loaded);
   const open = parts.some(isOpen);
+  const failed = parts.some((x) => x.state !== "succeeded");
+  const repairable = !open && !part.repaired_by && !part.skipped_to;
+  const repairs = () => import("../executions/repair.js");
   /** @param {Run | undefined} to @param {string} text @param {string} name */
   const neighbour = (to, text, name) => (to ? h("a", { class: "button small", href: executionAddress(job, to.id), title: `${name}: ${to.state}`, "aria-label": `${name}: ${to.state}` }, text) : null);
   return h("div", { class: "head" },
@@ -148,7 +153,9 @@ function head(loaded, id, around) {
           toast("Cancelling.");
         },
       }),
-      action({ label: open ? "Run another" : "Run again", scope: "run", act: async () => { const next = await run(job, part.date); if (next) go(executionAddress(job, next)); } })));
+      repairable && (failed || Boolean(part.children?.length)) && action({ label: failed ? "Retry" : "Retry what failed after it", scope: "run", act: async () => (await repairs()).retry(parts) }),
+      repairable && failed && action({ label: "Mark as done", scope: "run", act: async () => (await repairs()).markDone(part) }),
+      action({ label: open ? "Run another" : "Run again", scope: "run", act: async () => { const next = await run(job, id); if (next) go(executionAddress(job, next)); } })));
 }
 
 /**
@@ -168,7 +175,12 @@ function facts({ part, parts }, around) {
   const links = (/** @type {{job_name: string, execution: string, outcome?: string}[]} */ all) => all.map((x) => h("a", { href: executionAddress(x.job_name, x.execution) }, `${x.job_name} ${x.execution}`, x.outcome && h("span", { class: "soft" }, ` ${x.outcome}`)));
   /** @type {[string, Child][]} */
   const loaded = [
-    ["Cause", causes[part.cause] ?? part.cause],
+    ["Cause", [part.marked ? "Marked as done" : causes[part.cause] ?? part.cause, part.by && part.by !== "anonymous" && ` by ${part.by}`]],
+    ["Started by", part.source],
+    ["Key", part.booking && h("code", null, part.booking)],
+    ["Repairs", part.repairs && links([{ job_name: job, execution: part.repairs }])],
+    ["Repaired by", part.repaired_by && links([{ job_name: job, execution: part.repaired_by }])],
+    ["Pause", part.pause && h("a", { href: editAddress("pause", part.pause) }, part.pause)],
     ["For date", part.date],
     ["Waits for", isOpen(part) && part.waits_for],
     ["After", part.parents?.length && links(part.parents)],
@@ -184,6 +196,21 @@ function facts({ part, parts }, around) {
   ];
   return h("dl", { class: "about" }, loaded.filter(([, what]) => what).map(([name, what]) => h("div", { "data-key": name }, h("dt", null, name), h("dd", null, what))),
     parts.flatMap((x) => x.warnings ?? []).slice(0, 3).map((text) => h("p", { class: "amber" }, text)));
+}
+
+const sources = /** @type {Record<string, string>} */ ({ given: "given", root: "from the first job of the chain", default: "the default" });
+
+/**
+ * values lists the parameters that it got, with their sources, and the results that it hands on.
+ * @param {Part} part
+ */
+function values({ values: got = [], results = {} }) {
+  /** @type {(title: string, rows: [name: string, text: string, source?: Child][]) => Child} */
+  const list = (title, rows) => rows.length > 0 && h("section", { class: "panel framed" }, h("header", null, h("h2", null, title)), h("div", { class: "body" },
+    h("dl", { class: "facts" }, rows.map(([name, text, source]) => [h("dt", null, name), h("dd", null, h("code", null, text), " ", h("span", { class: "soft" }, source))]))));
+  return h("div", { class: "columns values" },
+    list("Parameters", got.map(({ name, text, source, job, execution }) => [name, text, job && execution ? ["from ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`)] : sources[source]])),
+    list("Results", Object.entries(results)));
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { get, jobPath, Problem } from "../api.js";
 import { h, show } from "../dom.js";
+import { bookings } from "../job/bookings.js";
 import { chain } from "../job/chain.js";
 import { dueTimes, why, zoneOf } from "../job/due.js";
 import { head } from "../job/head.js";
@@ -34,7 +35,7 @@ export function open(page) {
 
   /** @type {ReturnType<typeof panel>} */
   const top = panel({
-    signal: page.signal, when: (digest) => touches(digest, name), class: "job-head",
+    signal: page.signal, when: (digest) => digest.cluster || touches(digest, name), class: "job-head",
     load: async (signal) => {
       try {
         return await summarize(name, signal);
@@ -62,8 +63,8 @@ export function open(page) {
     load: (signal) => Promise.all([get(jobPath(name), null, signal), get(jobPath(name, "/next"), { count: 10 }, signal)]),
     view: ([job, next]) => [next.length ? dueTimes(next, zoneOf(job)) : notDue(job), job.schedule && dueActions(job, next.length > 0)],
   });
-  const notices = outlook(page, name);
-  rest.append(notices.node, h("div", { class: "columns" }, h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Last runs")), chartBody), due.node), chain(page, name).node);
+  const [notices, booked] = [outlook(page, name), bookings(page, name)];
+  rest.append(notices.node, h("div", { class: "columns" }, h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Last runs")), chartBody), due.node), booked.node, chain(page, name).node);
 
   const strip = h("div", { class: "tabs", role: "navigation", "aria-label": "About this job" });
   const holder = h("div", { class: "body" });
@@ -83,7 +84,7 @@ export function open(page) {
     if (holder.firstChild !== opened[tab].node) holder.replaceChildren(opened[tab].node);
   }
   queryChanged(page.query);
-  watch(() => page.signal.aborted || [top, due, notices].forEach((part) => part.redraw()), page.signal); // the leader, the pause and the cluster's zone show here
+  watch(() => page.signal.aborted || [top, due, notices, booked].forEach((part) => part.redraw()), page.signal); // the leader, the pause and the cluster's zone show here
   return { node: h("div", { class: "job" }, top.node, rest), queryChanged };
 }
 
@@ -121,7 +122,7 @@ function notDue(job) {
     const [named, more] = [parents.slice(0, 8), parents.length - 8];
     return empty(["It runs after ", named.map((parent, i) => [i > 0 && ", ", h("a", { href: jobAddress(parent) }, parent)]), more > 0 && ` and ${plural(more, "other")}`, "."]);
   }
-  return empty("It only runs by hand.");
+  return empty(job.triggers?.length ? "It runs when it is triggered." : "It only runs by hand.");
 }
 
 /**

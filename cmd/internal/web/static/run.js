@@ -1,0 +1,100 @@
+// Running a job by hand: the dialog for its parameters, date and time, and the message that follows the run.
+
+import { get, jobPath, post, request } from "./api.js";
+import { toast } from "./dialog.js";
+import { h } from "./dom.js";
+import { ask, labelled } from "./form.js";
+import { zoneOf } from "./job/due.js";
+import { subscribe } from "./live.js";
+import { paramFields } from "./params.js";
+import { action, executionAddress, isBad, isOpen, reasonText, time } from "./parts.js";
+import { plural } from "./time.js";
+
+/** @typedef {import("../api").Execution} Execution */
+/** @typedef {import("../api").Job} Job */
+
+/** named is how many dependent jobs the dialog names. */
+const named = 5;
+
+/**
+ * askToRun asks first, since a started command cannot be undone, then starts or books a run.
+ * @param {string} name
+ * @param {string} [again] an execution whose date and values are filled in
+ * @returns {Promise<string>} the execution; "" if none was started, or the answer does not name it
+ */
+export async function askToRun(name, again) {
+  /** @type {[Job & {running: number}, Execution[]]} */
+  const [job, [former]] = await Promise.all([
+    get(jobPath(name), { fields: "command,running,disabled,dependent_jobs,params,schedule,timezone" }),
+    again ? get(`v1/executions/${again}`, { output_size_limit: 1 }).catch(() => []) : [], // it may be gone
+  ]);
+  const after = job.dependent_jobs ?? [];
+  const params = paramFields(job, former?.values);
+  const date = h("input", { type: "date", value: former?.date ?? "" });
+  const at = h("input", { type: "datetime-local" });
+  const key = h("input", { autocomplete: "off", spellcheck: "false" });
+  const booked = () => Boolean(at.value || key.value);
+  const id = await ask(`Run ${name} now?`, [
+    job.command && h("p", null, h("code", { class: "command" }, job.command)),
+    job.running > 0 && h("p", null, h("b", null, "It is already running.")),
+    job.disabled && h("p", null, "It is disabled, and stays so."),
+    after.length > 0 && h("p", null, "Jobs that may run after it: ", after.slice(0, named).join(", "), after.length > named && ` and ${plural(after.length - named, "other")}`, "."),
+    params.node,
+    h("details", { open: Boolean(date.value), oninput: () => { date.disabled = booked(); } }, h("summary", null, "For another date, or later"),
+      h("div", { class: "bar" }, labelled("For the date", date), labelled(`Start at, in ${zoneOf(job)}`, at), labelled("Key, to run only once", key))),
+  ], {
+    does: "Run",
+    preview: async () => booked() && h("p", { class: "soft" }, "This books the run, for the date of its start. It replaces a waiting booking with the same key."),
+    act: () => (booked() ? book(name, params.values(), { at: at.value, key: key.value }) : start(name, params.values(), date.value)),
+  });
+  return String(id ?? "");
+}
+
+/**
+ * @param {string} job
+ * @param {Record<string, string> | undefined} values
+ * @param {string} date
+ */
+async function start(job, values, date) {
+  const { headers } = await request("POST", jobPath(job, "/run"), { query: { date }, body: values });
+  const id = headers.get("X-Orrery-Execution") ?? "";
+  if (id) follow(job, id);
+  else toast(`Started ${job}.`);
+  return id;
+}
+
+/**
+ * @param {string} job
+ * @param {Record<string, string> | undefined} values
+ * @param {{at: string, key: string}} query
+ */
+async function book(job, values, query) {
+  /** @type {import("../api").Booking} */
+  const { at, execution } = await post(jobPath(job, "/bookings"), values, query);
+  toast(execution ? ["This booking has its run: ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`), "."] : [`${job} is booked for `, time(at), "."]);
+}
+
+/**
+ * follow shows an execution in a message until it has ended, with a button that cancels it.
+ * @param {string} job
+ * @param {string} id
+ */
+function follow(job, id) {
+  const link = () => h("a", { href: executionAddress(job, id) }, `${job} ${id}`);
+  const cancel = () => action({ label: "Cancel", name: `Cancel ${job} ${id}`, scope: "run", class: "small", act: () => post(jobPath(job, `/executions/${id}/cancel`)) });
+  const message = toast(["Started ", link(), "."], "good", { key: `run ${job}`, stays: true, button: cancel() });
+  let asked = 0;
+  async function update() {
+    const mine = ++asked;
+    /** @type {Execution[]} */
+    const parts = await get(`v1/executions/${id}`, { output_size_limit: 1 }, message.closed).catch(() => []); // it runs regardless
+    const x = parts.find(isOpen) ?? parts.find(isBad) ?? parts[0];
+    if (!x || mine !== asked || message.closed.aborted) return;
+    if (isOpen(x)) return message.say(x.waits_for ? [link(), ` waits: ${x.waits_for}.`] : ["Started ", link(), "."]);
+    const why = x.state !== "succeeded" && x.reason !== "user" && reasonText(x);
+    toast([link(), x.state === "succeeded" || x.state === "failed" ? " " : " was ", x.state, why && `: ${why}`, "."],
+      isBad(x) || x.state === "skipped" ? "bad" : "good", { key: `run ${job}` });
+  }
+  subscribe((digest) => (digest.more || digest.executions.some((x) => x.execution.split(".")[0] === id)) && update(), message.closed);
+  update();
+}
