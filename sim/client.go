@@ -25,7 +25,7 @@ type client struct {
 	chance   *rand.Rand
 	timeout  time.Duration
 	ids      uint64
-	requests uint64
+	requests int
 	open     map[uint64]*pendingRequest // by the id of the latest try
 }
 
@@ -49,7 +49,7 @@ func (w *World) newClient(name string, timeout time.Duration) *client {
 func (c *client) ask(r *orrerypb.Request, patience time.Duration, done func(*orrerypb.Response)) {
 	w := c.world
 	c.requests++
-	r.RequestId = w.cluster.RequestID(fmt.Sprintf("%s-%d", c.name, c.requests))
+	r.RequestId = w.cluster.RequestID(script.Key(c.name, c.requests, r))
 	r.IssuedNs = w.wall().UnixNano()
 	w.history.Requests = append(w.history.Requests, promise.Request{Client: c.name, Request: r, Sent: w.now, Answered: -1})
 	c.try(&pendingRequest{record: len(w.history.Requests) - 1, done: done, until: w.now + patience})

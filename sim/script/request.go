@@ -1,6 +1,7 @@
 package script
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -67,6 +68,18 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 		panic("script: no such step: " + string(s.Verb))
 	}
 	return r
+}
+
+// Key returns the key of a client's nth request. The HTTP API writes definitions and cancels backfills in lists, and appends to
+// the key which one a write is about; so does Key, so that the id of a request is the one in the log.
+func Key(client string, n int, r *orrerypb.Request) string {
+	if named := r.GetWriteNamed().GetNamed(); named != nil {
+		return fmt.Sprintf("%s-%d/%s/%s", client, n, named.GetKind(), named.GetName())
+	}
+	if cancel := r.GetCancelBackfill(); cancel != nil {
+		return fmt.Sprintf("%s-%d/%d", client, n, cancel.GetId())
+	}
+	return fmt.Sprintf("%s-%d", client, n)
 }
 
 // Visitor is a client with random requests, one at a time.

@@ -94,7 +94,7 @@ func Lookup(s scenario.Step) *orrerypb.Request {
 
 // Found returns the request of a step for the response to its [Lookup], or nil if that found nothing.
 func Found(s scenario.Step, r *orrerypb.Response) *orrerypb.Request {
-	if all := r.GetBackfills(); len(all) > 0 {
+	if all := r.GetBackfills(); len(all) > 0 && all[0].GetOpen() > 0 {
 		return &orrerypb.Request{Body: &orrerypb.Request_CancelBackfill{CancelBackfill: &orrerypb.CancelBackfill{Id: all[0].GetId(), Running: s.Running}}}
 	}
 	i := slices.IndexFunc(r.GetExecutions(), func(x *orrerypb.ExecutionRecord) bool {

@@ -61,6 +61,7 @@ func Of(r *orrerypb.Request, job string) (Question, error) {
 	key, ok := strings.CutPrefix(r.GetRequestId(), anonymous)
 	switch {
 	case ok:
+		key, _, _ = strings.Cut(key, "/") // the API appends the rest itself
 		q.Header.Set("Idempotency-Key", key)
 	case key != "":
 		return Question{}, orrery.Invalidf("request id %q: expected one that RequestID derives from a key", key)

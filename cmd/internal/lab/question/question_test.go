@@ -206,12 +206,13 @@ func TestCancelTheLatestBackfill(t *testing.T) {
 	if err != nil || script.Found(step, none) != nil {
 		t.Errorf("a job without a backfill: got %v, %v", none, err)
 	}
-	one, err := latest.Answer(http.StatusOK, nil, []byte(`{"job":"a","id":"7","total":3}`))
+	one, err := latest.Answer(http.StatusOK, nil, []byte(`{"job":"a","id":"7","total":3,"waiting":2}`))
 	cancel := script.Found(step, one)
 	if err != nil || cancel.GetCancelBackfill().GetId() != 7 {
 		t.Fatalf("got %v, %v; want backfill 7", cancel, err)
 	}
-	if q := of(t, cancel, "a"); q.Method != "DELETE" || q.Path != "/v1/jobs/a/backfill?running=true" {
+	cancel.RequestId = question.RequestID(script.Key("user", 1, cancel))
+	if q := of(t, cancel, "a"); q.Method != "DELETE" || q.Header.Get("Idempotency-Key") != "user-1" || q.Path != "/v1/jobs/a/backfill?running=true" {
 		t.Errorf("asked as %s %s", q.Method, q.Path)
 	}
 }

@@ -57,13 +57,13 @@ func post(path string, values map[string]string) (q Question, err error) {
 	return q, err
 }
 
-// parseBackfill parses the latest backfill of a job, if it has one. It keeps only the id.
+// parseBackfill parses the latest backfill of a job, if it has one. It keeps the id and the number of open runs.
 func parseBackfill(r *orrerypb.Response, body []byte) error {
 	var b api.BackfillJob
 	if err := json.Unmarshal(body, &b); err != nil || b.Total == 0 {
 		return err
 	}
 	id, err := strconv.ParseUint(b.ID, 10, 64)
-	r.Backfills = []*orrerypb.BackfillRecord{{Id: id}}
+	r.Backfills = []*orrerypb.BackfillRecord{{Id: id, Open: uint64(b.Waiting + b.Running)}}
 	return err
 }

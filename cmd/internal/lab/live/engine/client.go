@@ -39,7 +39,7 @@ func (w *world) newClient(name string, timeout time.Duration) *client {
 func (c *client) ask(r *orrerypb.Request, patience time.Duration) *orrerypb.Response {
 	w := c.world
 	c.asked++
-	r.RequestId, r.IssuedNs = question.RequestID(fmt.Sprintf("%s-%d", c.name, c.asked)), time.Now().UnixNano()
+	r.RequestId, r.IssuedNs = question.RequestID(script.Key(c.name, c.asked, r)), time.Now().UnixNano()
 	q, err := question.Of(r, c.cancelling)
 	if err != nil {
 		panic("engine: " + err.Error())
