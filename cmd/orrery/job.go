@@ -61,7 +61,7 @@ func jobTable(jobs []api.Job) printer.Table {
 	return t
 }
 
-// scheduleCell returns the schedule of a job, or which jobs it runs after.
+// scheduleCell returns the schedule of a job, or what else starts it.
 func scheduleCell(j api.Job) string {
 	switch {
 	case j.ParentJob != "":
@@ -71,9 +71,9 @@ func scheduleCell(j api.Job) string {
 	case len(j.Needs) > 1:
 		return fmt.Sprintf("after %d jobs", len(j.Needs))
 	case j.Schedule == "" && len(j.Triggers) > 0:
-		return "on " + printer.Plural(len(j.Triggers), "trigger")
+		return j.ScheduleText
 	}
-	return j.Schedule
+	return orDash(j.Schedule)
 }
 
 func statusCell(j api.Job) string {

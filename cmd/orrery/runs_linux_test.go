@@ -91,6 +91,8 @@ func TestASuccessByHandEndsPauseAfter(t *testing.T) {
 	s := newSession(t)
 	s.apply(`{name: flaky, schedule: "* * * * * *", pause_after: 2, command: "test -e DIR/fixed"}`)
 	s.until("pause list", `failing-flaky +active`)
+	s.do("resume failing-flaky --missed skip")
+	s.until("pause list", `failing-flaky +active`)
 	s.write("fixed", "")
 	s.do("job run flaky --wait")
 	s.until("execution list flaky --cause scheduled", "succeeded")
@@ -144,6 +146,7 @@ func TestARepeatedDeliveryRunsOnce(t *testing.T) {
 func TestAFileStartsAJob(t *testing.T) {
 	s := newSession(t)
 	s.apply(`{name: load, triggers: [{file: "DIR/*.csv", settle: 1s}], params: {path: {}}, command: 'cat "$path" >> DIR/loaded'}`)
+	s.do("job list", `load +on file`)
 	s.write("a b.csv", "rows")
 	s.untilFile("loaded", "rows")
 	s.do("execution why "+s.latest("load", "succeeded"), `a b\.csv`)
