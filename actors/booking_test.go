@@ -181,3 +181,14 @@ func TestEachBookingMakesOneExecution(t *testing.T) {
 		noticed(t, func(draw func(int) int) error { return bookRun(draw, 200, knob) })
 	}
 }
+
+func TestCopiesOfABookingShareOneWaitForTheVersion(t *testing.T) {
+	c := newCell(seeded(1))
+	defer c.state.Close()
+	c.must(putJob(shell("a", "@manually")))
+	c.ask("m2", bookAt("k", "2 12:00"))
+	c.settle(requestDeadline - time.Second)
+	if open := len(c.actors[Address{"m1", GatewayName}].actor.(*Gateway).open); open != 1 {
+		t.Errorf("the leader has %d copies of the request open", open)
+	}
+}

@@ -274,6 +274,13 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 		return
 	case a.sent:
 		d.env.Emit(ProbeAttemptRepeated)
+	case d.catalog != nil && !d.clock.Known():
+		return // pauses need the time
+	case d.paused(m, d.memberPauses(time.Time{})):
+		if a.unstarted() { // otherwise an earlier leader may have sent it, and it waits for the end of the pause
+			d.markLost(a, orrery.ReasonRefused)
+		}
+		return
 	case m.full() || d.exceeds(m, a):
 		return
 	default:

@@ -105,3 +105,20 @@ func TestMembersArePausedByTheStampOfAFire(t *testing.T) {
 		t.Errorf("just before the pause: %+v; at its start: %+v", now, then)
 	}
 }
+
+func TestAnUnsentAttemptIsWithdrawnFromAPausedMember(t *testing.T) {
+	k := working(t, orrery.Job{Targets: orrery.TargetsAll}, "m1")
+	k.trigger()
+	k.trigger()
+	waits, runs := k.trigger(), k.runs("m1") // it has two slots
+	k.pauseMember("m1", 5*time.Second)
+	for _, run := range runs {
+		k.finishes("m1", run, orrery.Result{Succeeded: true})
+	}
+	k.forget()
+	if k.passing(4*time.Second, "m1"); len(k.runs("m1")) > 0 {
+		t.Fatal("it was sent in the pause")
+	}
+	k.passing(2*time.Second, "m1")
+	k.wantSlot(waits, 0, orrery.StateRunning, 1, "m1")
+}
