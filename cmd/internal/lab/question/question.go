@@ -105,7 +105,7 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 		}
 	case *orrerypb.Request_CancelBackfill:
 		if job != "" { // the API cancels the job's latest backfill
-			return Question{Method: "DELETE", Path: pathOf(job) + "/backfill?running=" + strconv.FormatBool(b.CancelBackfill.GetRunning()), read: parseEmpty}, nil
+			return Question{Method: "DELETE", Path: pathOf(job) + "/backfill?running=" + strconv.FormatBool(b.CancelBackfill.GetRunning()), read: parseReadBack}, nil
 		}
 	case *orrerypb.Request_ClearHistory:
 		return Question{Method: "DELETE", Path: pathOf(b.ClearHistory.GetName()) + "/executions", read: parseEmpty}, nil

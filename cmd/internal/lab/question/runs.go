@@ -15,7 +15,7 @@ import (
 // writeNamed writes, deletes or resumes a calendar, pause or resource.
 func writeNamed(w *orrerypb.WriteNamed) (q Question, err error) {
 	named := api.FromNamed(w.GetNamed())
-	q = Question{Path: "/v1/" + named.Kind() + "s/" + url.PathEscape(named.Name()), Header: ifMatch(w.GetCheckVersion()), read: parseEmpty}
+	q = Question{Path: "/v1/" + named.Kind() + "s/" + url.PathEscape(named.Name()), Header: ifMatch(w.GetCheckVersion()), read: parseReadBack}
 	switch {
 	case w.GetDelete():
 		q.Method = "DELETE"
@@ -37,7 +37,7 @@ func startBackfill(b *orrerypb.StartBackfillRequest) (Question, error) {
 		Jobs: b.GetNames(), From: orrery.Date(b.GetFromDate()).String(), To: orrery.Date(b.GetToDate()).String(),
 		Parallel: int(b.GetParallel()), LatestFirst: b.GetLatestFirst(), Params: params,
 	})
-	return Question{Method: "POST", Path: "/v1/backfills", Body: body, read: parseEmpty}, err
+	return Question{Method: "POST", Path: "/v1/backfills", Body: body, read: parseReadBack}, err
 }
 
 func book(b *orrerypb.BookRequest) (Question, error) {
@@ -50,7 +50,7 @@ func book(b *orrerypb.BookRequest) (Question, error) {
 
 // post returns a request whose body has the values, if there are any.
 func post(path string, values map[string]string) (q Question, err error) {
-	q = Question{Method: "POST", Path: path, read: parseEmpty}
+	q = Question{Method: "POST", Path: path, read: parseReadBack}
 	if len(values) > 0 {
 		q.Body, err = encodeJSON(values)
 	}
@@ -66,4 +66,11 @@ func parseBackfill(r *orrerypb.Response, body []byte) error {
 	id, err := strconv.ParseUint(b.ID, 10, 64)
 	r.Backfills = []*orrerypb.BackfillRecord{{Id: id, Open: uint64(b.Waiting + b.Running)}}
 	return err
+}
+
+// parseReadBack parses the response to a write after which the API may read the result. Its index is then that of the read, so it
+// is left for the log to supply.
+func parseReadBack(r *orrerypb.Response, _ []byte) error {
+	r.Answer.Changed, r.Answer.Index = true, 0
+	return nil
 }

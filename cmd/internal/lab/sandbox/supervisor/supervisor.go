@@ -23,7 +23,7 @@ import (
 const (
 	// protocol and newest are the oldest and newest supported versions; see package executor.
 	protocol = 1
-	newest   = 2
+	newest   = 4
 
 	// maxOrder limits an order, in bytes. Real ones are much shorter.
 	maxOrder = 64 << 20
@@ -114,6 +114,10 @@ func (p *Port) handle(order *supervisorpb.Order) error {
 		p.processes.SetLeased(orrery.Fence(o.Leased.GetFence()), o.Leased.GetLeased())
 	case *supervisorpb.Order_Forget:
 		p.processes.Forget(orrery.Fence(o.Forget.GetFence()))
+	case *supervisorpb.Order_Ping:
+		var b bytes.Buffer
+		add(&b, &supervisorpb.Answer{Body: &supervisorpb.Answer_Pong{Pong: &supervisorpb.Pong{}}})
+		p.sendAll(b.Bytes())
 	case *supervisorpb.Order_Bye:
 		p.Close()
 	}
