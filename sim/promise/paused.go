@@ -26,11 +26,22 @@ func paused(t *checker) {
 		w.walkJob(j, true)
 		for _, x := range j.executions {
 			for _, a := range slices.Concat(x.attempts, x.withdrawn) {
-				t.checks++
-				if in := l.windows(l.catalogAt(a.assigned), t.member(a.member).coveredBy, a.assigned.stamp, a.assigned.stamp); in != nil {
-					t.violation(a.assigned.at, "attempt %v of %s was assigned to %s at %s, during the pause %s", a.id, j.name, a.member, moment(a.assigned.at), in[0].pause)
-				}
+				w.checkMember(a)
 			}
+		}
+	}
+}
+
+// checkMember checks that an attempt was not assigned during a pause of its member, and did not start long after one began.
+func (w *timekeeping) checkMember(a *attempt) {
+	w.checks++
+	l, covers, name := w.ledger(), w.member(a.member).coveredBy, a.x.job.name
+	if in := l.windows(l.catalogAt(a.assigned), covers, a.assigned.stamp, a.assigned.stamp); in != nil {
+		w.violation(a.assigned.at, "attempt %v of %s was assigned to %s at %s, during the pause %s", a.id, name, a.member, moment(a.assigned.at), in[0].pause)
+	} else if p := l.processOf(a.id, a.fence); p != nil && p.Started > a.assigned.at+w.skew && !w.excused.touch(p.Started-w.late, p.Started) {
+		from := p.Started - 2*w.skew
+		if in := join(w.pausedBetween(covers, from, p.Started)); len(in) == 1 && in[0].from <= from && p.Started <= in[0].to {
+			w.violation(p.Started, "attempt %v of %s started on %s at %s, during a pause", a.id, name, a.member, moment(p.Started))
 		}
 	}
 }
