@@ -105,6 +105,9 @@
 # host name at which clients reach the API, such as a proxy's, or *.example.com; IP addresses, localhost and member names always work (reloadable)
 #http-hosts: []
 
+# address or network, such as 10.0.0.0/24, of a proxy whose X-Forwarded-For names the client (reloadable)
+#trusted-proxies: []
+
 # origin of web pages that may use the API; * allows all, if tokens are configured
 #cors-origin: []
 

@@ -65,8 +65,9 @@ func (m *member) apiOptions(tokens []httpapi.Token, out error) httpapi.Options {
 	if m.cfg.EnablePrometheus {
 		metrics = m.observer.Metrics.Handler()
 	}
+	proxies, _ := m.cfg.Proxies() // checked with the configuration
 	return httpapi.Options{
-		Out:    out,
+		Out: out, TrustedProxies: proxies,
 		Tokens: tokens, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
 		MaxBody: int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
 		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.logger("api"), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
@@ -84,7 +85,7 @@ func tokensOf(c config.Config) ([]httpapi.Token, error) {
 			return nil, err
 		}
 	}
-	return tokens, nil
+	return tokens, httpapi.CheckTokens(tokens)
 }
 
 // hostsOf returns the host names that the operator uses for members.

@@ -48,7 +48,7 @@ func full(t *testing.T) *member {
 		Server: true, NodeName: "n1", Datacenter: "dc1", Region: "eu", DataDir: t.TempDir(), Tags: map[string]string{"role": "web"},
 		BindAddr: networktest.Address(t), AdvertiseAddr: "127.0.0.1", RPCPort: rpcPort, HTTPAddr: "127.0.0.1:0", Profile: "local",
 		BootstrapExpect: 1, Join: some, RetryJoin: some, RetryMax: 1, RetryInterval: time.Second, RaftMultiplier: 1, SerfReconnectTimeout: time.Hour,
-		Encrypt: "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", HTTPHosts: []string{"a"}, CORSOrigins: []string{"http://a"}, HTTPMaxBody: 1, HTTPRate: 1, UI: true,
+		Encrypt: "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", HTTPHosts: []string{"a"}, TrustedProxies: []string{"127.0.0.1"}, CORSOrigins: []string{"http://a"}, HTTPMaxBody: 1, HTTPRate: 1, UI: true,
 		EnablePrometheus: true, MetricsAnonymous: true, DisableShell: true, DisableSu: true, JobEnv: []string{"A"}, SpoolMaxBytes: 1, SpoolMaxAge: time.Hour, Recording: 1 << 20,
 		StatsdAddr: "127.0.0.1:1", DogStatsdAddr: "127.0.0.1:1", DogStatsdTags: []string{"a:b"}, OTelEndpoint: "http://127.0.0.1:1",
 	}})
@@ -112,7 +112,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		"api":       {m.apiOptions([]httpapi.Token{{}}, errNoServer), []string{"MaxRestore"}},
 		"its API":   {backend{m}.Self(), nil},
 		"telemetry": {telemetryOf(m.cfg), nil},
-		"actors":    {m.ports(), []string{"Disk", "Records", "Status"}},
+		"actors":    {m.ports(), []string{"Disk", "Records", "Status", "NoParams", "Watcher"}},
 	} {
 		for _, name := range unset(reflect.ValueOf(c.cfg)) {
 			if !slices.Contains(c.not, name) {

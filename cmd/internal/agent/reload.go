@@ -39,6 +39,7 @@ var settings = []setting{
 	{[]string{"tls-http-cert-file", "tls-http-key-file"}, (*member).prepareCertificate},
 	{[]string{"plugin-dir"}, (*member).preparePlugins},
 	{[]string{"http-hosts"}, (*member).prepareHosts},
+	{[]string{"trusted-proxies"}, (*member).prepareProxies},
 	{[]string{"ui"}, (*member).prepareUI},
 	{[]string{"api-token", "api-token-file"}, (*member).prepareTokens},
 }
@@ -142,6 +143,11 @@ func (m *member) prepareCertificate(next config.Config) (func(), error) {
 
 func (m *member) prepareHosts(next config.Config) (func(), error) {
 	return func() { m.api.SetHosts(hostsOf(next)) }, nil
+}
+
+func (m *member) prepareProxies(next config.Config) (func(), error) {
+	proxies, err := next.Proxies()
+	return func() { m.api.SetTrustedProxies(proxies) }, err
 }
 
 func (m *member) prepareUI(next config.Config) (func(), error) {

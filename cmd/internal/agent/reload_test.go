@@ -240,9 +240,14 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 		"api-token-file": {func(c *config.Config) { c.APITokenFile = tokens }, answers("Authorization: Bearer of a file")},
 		"plugin-dir":     {func(c *config.Config) { c.PluginDirs = []string{plugins} }, offers("early")},
 		"http-hosts":     {func(c *config.Config) { c.HTTPHosts = []string{"jobs.example.com"} }, answers(token, "Host: jobs.example.com")},
+		"trusted-proxies": {func(c *config.Config) { c.TrustedProxies = []string{"127.0.0.1"} }, func(r *running) bool {
+			r.ask("POST", "/v1/jobs/job/run", nil, token, "X-Forwarded-For: 192.0.2.7")
+			_, text := r.ask("GET", "/v1/audit", nil, token)
+			return strings.Contains(text, "192.0.2.7 via 127.0.0.1")
+		}},
 		"ui": {func(c *config.Config) { c.UI = false }, func(r *running) bool {
 			_, text := r.ask("GET", "/ui/", nil)
-			return strings.Contains(text, "Orrery on n1")
+			return strings.Contains(text, "This member is running. It serves:")
 		}},
 
 		"tls-ca-file":        {func(c *config.Config) { c.TLSCAFile = bothCAs }, func(r *running) bool { return acceptsCertificate(rpc(r), strangerPair) }},

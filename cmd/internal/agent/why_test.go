@@ -87,6 +87,7 @@ type simulated struct {
 }
 
 func (s *simulated) Self() httpapi.Self { return httpapi.Self{Name: "m1", Server: true} }
+func (s *simulated) Leader() string     { return "m1" }
 func (s *simulated) Ready() error       { return nil }
 func (s *simulated) Standing() httpapi.Standing {
 	return httpapi.Standing{Leader: "m1", CaughtUp: true}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"net/mail"
+	"net/netip"
 	"net/url"
 	"os"
 	"regexp"
@@ -236,6 +237,24 @@ func (c Config) checkSecurity(p *checks) {
 	between(p, "metrics-jobs", c.MetricsJobs, 0, maxMetricsJobs)
 }
 
+// Proxies returns the networks in TrustedProxies. An address is a network of one.
+func (c Config) Proxies() (networks []netip.Prefix, err error) {
+	for _, text := range c.TrustedProxies {
+		network, err := netip.ParsePrefix(text)
+		if address, invalid := netip.ParseAddr(text); invalid == nil {
+			network, err = address.Unmap().Prefix(address.Unmap().BitLen())
+		}
+		switch {
+		case err != nil || network.Addr().Is4In6():
+			return nil, fmt.Errorf("%q: expected an IP address, or a network such as 10.0.0.0/24", text)
+		case network.Bits() == 0:
+			return nil, fmt.Errorf("%q: every client could claim any address: expected only the network of the proxies", text)
+		}
+		networks = append(networks, network.Masked())
+	}
+	return networks, nil
+}
+
 func (c Config) checkTokens(p *checks) {
 	tokens, err := c.Tokens()
 	if err != nil {
@@ -259,6 +278,9 @@ func (c Config) checkTokens(p *checks) {
 		if err := httpapi.CheckHost(host); err != nil {
 			p.add("http-hosts", "", "%v", err)
 		}
+	}
+	if _, err := c.Proxies(); err != nil {
+		p.add("trusted-proxies", "", "%v", err)
 	}
 	if err := httpapi.CheckExposure(c.HTTPAddr, len(tokens), c.Insecure, c.AllowAnonymous); err != nil {
 		p.conflict("http-addr", "", "%s", strings.TrimPrefix(err.Error(), "http-addr "))

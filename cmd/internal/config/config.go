@@ -59,6 +59,8 @@ type Config struct {
 	HTTPMaxBody  int      `koanf:"http-max-body"`  // maximum length of a request body in bytes
 	HTTPRate     int      `koanf:"http-rate"`      // maximum requests per second from one client; 0: unlimited
 
+	TrustedProxies []string `koanf:"trusted-proxies"` // see Proxies
+
 	EnablePrometheus bool `koanf:"enable-prometheus"` // serve /metrics
 	MetricsAnonymous bool `koanf:"metrics-anonymous"` // /metrics without a token
 	MetricsJobs      int  `koanf:"metrics-jobs"`      // maximum number of jobs with their own metrics; 0: none

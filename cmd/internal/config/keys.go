@@ -107,6 +107,7 @@ var keys = []key{
 	{name: "api-token", kind: kindList, reloadable: true, secret: true, help: "accepted API token, as name:scope+scope:sha256, printed by orrery token create; repeatable"},
 	{name: "api-token-file", reloadable: true, help: "file with accepted API tokens, one per line"},
 	{name: "http-hosts", kind: kindList, reloadable: true, help: "host name at which clients reach the API, such as a proxy's, or *.example.com; IP addresses, localhost and member names always work; repeatable"},
+	{name: "trusted-proxies", kind: kindList, reloadable: true, help: "address or network, such as 10.0.0.0/24, of a proxy whose X-Forwarded-For names the client; repeatable"},
 	{name: "cors-origin", kind: kindList, help: "origin of web pages that may use the API; * allows all, if tokens are configured; repeatable"},
 	{name: "http-max-body", kind: kindBytes, preset: int64(1 << 20), help: "maximum size of a request body"},
 	{name: "http-rate", kind: kindInt, help: "maximum requests per second from one client; 0 is unlimited"},
