@@ -126,7 +126,7 @@ func (j *judge) expect(job *job, w work) {
 		return
 	}
 	since, entered := cmp.Or(w.since, w.at), w.at
-	if w.ready != nil {
+	if w.ready != nil && !w.booked {
 		entered = since // or at any time after that
 	}
 	if (job.atOnce() > 0 || w.backfill) && w.at < job.doubtful || job.skips() && !w.backfill && !w.booked && !w.serial && job.today.touch(entered-spare, w.at-1) {
@@ -168,7 +168,7 @@ func (j *judge) expect(job *job, w work) {
 	case w.backfill && slices.ContainsFunc(j.history.Requests, func(r promise.Request) bool { return r.Request.GetCancelBackfill() != nil && r.Sent <= late }):
 	case late-w.at >= min(cmp.Or(job.StartDeadline, forever), cmp.Or(job.Deadline, forever)): // too late to begin
 	case slices.ContainsFunc(j.cancels, func(c cancel) bool {
-		return w.at-slack <= c.at && c.at <= late && (!c.seen || job.Everywhere || job.places() > 1) // the leader's clock may be ahead
+		return entered-slack <= c.at && c.at <= late && (!c.seen || job.Everywhere || job.places() > 1) // the leader's clock may be ahead
 	}):
 	case job.began(w, another, late):
 		j.judged++
