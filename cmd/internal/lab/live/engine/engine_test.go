@@ -53,8 +53,8 @@ func parse(t *testing.T, text string) *scenario.Scenario {
 	return s
 }
 
-// TestAScenarioIsRunAndChecked runs a scenario and plants an unassigned process, which must break exactly one
-// promise.
+// TestAScenarioIsRunAndChecked runs a scenario and plants an unassigned process, which must break one
+// promise. Having no date, it may also break waits.
 func TestAScenarioIsRunAndChecked(t *testing.T) {
 	longtest.Only(t)
 	if testing.Short() {
@@ -78,16 +78,17 @@ func TestAScenarioIsRunAndChecked(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, story.String())
 	}
+	unused := []string{"no-overlap", "timely", "paused", "foretold", "backfilled", "booked", "handed", "mended", "within", "in-turn"} // by this scenario
 	for _, v := range r.Verdicts {
 		const breaks = "one-attempt-at-a-time"
 		switch {
 		case v.Promise == breaks && v.Kept():
 			t.Errorf("%s is kept, although an unassigned process ran", breaks)
 		case v.Promise == "calm" && !v.Kept() && !slices.ContainsFunc(v.Evidence, func(e promise.Evidence) bool { return !elects.MatchString(e.Text) }):
-		case v.Promise == breaks && !slices.ContainsFunc(v.Evidence, func(e promise.Evidence) bool { return !strings.Contains(e.Text, "1.0.1 of beat") }):
+		case (v.Promise == breaks || v.Promise == "waits") && !slices.ContainsFunc(v.Evidence, func(e promise.Evidence) bool { return !strings.Contains(e.Text, "1.0.1 of beat") }):
 		case !v.Kept():
 			t.Errorf("%s is broken: %v", v.Promise, v.Evidence)
-		case v.Judged == 0 && unseen[v.Promise] == "" && v.Promise != "no-overlap" && v.Promise != "timely":
+		case v.Judged == 0 && unseen[v.Promise] == "" && !slices.Contains(unused, v.Promise):
 			t.Errorf("%s had nothing to check", v.Promise)
 		}
 	}
