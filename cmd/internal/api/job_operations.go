@@ -200,7 +200,7 @@ type Declaration struct {
 	PruneScope bool    `json:"prune_scope,omitempty" doc:"delete all jobs of the scope that are not in the list"`
 }
 
-// MarshalJSON puts the calendars and pauses into the list of jobs, as in a file. Releases that do not know them then
+// MarshalJSON puts Named into the list of jobs, as in a file. Releases that do not know them then
 // reject the list; they would ignore another key.
 func (d Declaration) MarshalJSON() ([]byte, error) {
 	type plain Declaration

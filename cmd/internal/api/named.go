@@ -128,7 +128,7 @@ func (n Named) ToPause(cfg orrery.ClusterConfig) (orrery.Pause, error) {
 func (n Named) ToResource() (orrery.Resource, error) {
 	c := conversion{}
 	if n.Capacity == "" {
-		c.fail(orrery.Invalidf("capacity: missing: expected how much of it there is, such as 1 for a lock"))
+		c.fail(orrery.Invalidf("capacity: missing: expected the amount that the cluster has, such as 1 for a lock"))
 	}
 	r := orrery.Resource{Name: n.Resource, Description: n.Description, Capacity: c.amount("capacity", n.Capacity)}
 	return r, cmp.Or(c.errs...)

@@ -26,7 +26,7 @@ import (
 // Definition is a job or an [api.Named] as read from a text.
 type Definition struct {
 	Job   api.Job
-	Named *api.Named // set instead of Job for a calendar or pause
+	Named *api.Named // set instead of Job for a calendar, pause or resource
 	Source
 
 	Where   string  // file:line of its first field, if it comes from a file
@@ -61,7 +61,7 @@ func (d *Definition) Problems(cfg orrery.ClusterConfig) (all []error) {
 }
 
 // ParseFile parses the jobs in a file's content, as returned by [text.Decode]. Each document, in YAML or JSON, is
-// a job, a list of jobs or a map with such a list under the key jobs. A calendar or pause may stand in place of any
+// a job, a list of jobs or a map with such a list under the key jobs. An [api.Named] may stand in place of any
 // job. Keys that start with x- only serve as anchors.
 // A file with the extension .json must be JSON. Errors include the file name and the position.
 //
@@ -247,8 +247,8 @@ func jobsOf(document *yaml.Value) (jobs []*yaml.Value, err error) {
 	return jobsOf(list)
 }
 
-// kindOf returns the kind of a calendar or pause, or "" for any other value. With the key name it is a job, in which
-// calendar and pause are unknown fields.
+// kindOf returns the kind of a calendar, pause or resource, or "" for any other value. With the key name it is a job, in which
+// these keys are unknown fields.
 func kindOf(v *yaml.Value) string {
 	for _, kind := range api.NamedKinds {
 		if v != nil && v.Kind == yaml.Map && child(v, kind) != nil && child(v, "name") == nil {
@@ -258,7 +258,7 @@ func kindOf(v *yaml.Value) string {
 	return ""
 }
 
-// DecodeNamed decodes a request body in JSON or YAML with one calendar or pause, which may lack its kind and name.
+// DecodeNamed decodes a request body in JSON or YAML with one [api.Named], which may lack its kind and name.
 // err concerns the text as a whole.
 func DecodeNamed(data []byte, kind, name string) (*Definition, error) {
 	documents, err := yaml.ParseWithin(data, baseExpansion+expansionPerByte*len(data))
@@ -271,7 +271,7 @@ func DecodeNamed(data []byte, kind, name string) (*Definition, error) {
 	return namedFromYAML(&documents[0], api.NamedOf(kind, name)), nil
 }
 
-// namedFromYAML decodes as much of a calendar or pause as is valid, on top of n. Unknown fields are always errors:
+// namedFromYAML decodes as much of a calendar, pause or resource as is valid, on top of n. Unknown fields are always errors:
 // if a misspelled jobs were ignored, the pause would hold all jobs.
 func namedFromYAML(v *yaml.Value, n api.Named) *Definition {
 	joinSchedules(v, false)
@@ -287,7 +287,7 @@ func namedFromYAML(v *yaml.Value, n api.Named) *Definition {
 	return d
 }
 
-// namedSynonyms is like synonyms, for calendars and pauses.
+// namedSynonyms is like synonyms, for an [api.Named].
 var namedSynonyms = map[string]string{"start": "from", "end": "until", "to": "until", "duration": "for", "tags": "members", "misfire": "missed", "holidays": "dates", "limit": "capacity", "size": "capacity"}
 
 // fromYAML decodes as much of a definition as is valid.

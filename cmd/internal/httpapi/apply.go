@@ -59,8 +59,8 @@ func (a *API) planJobs(c *call, q planParams) error {
 	return c.plan(d.planned, false)
 }
 
-// applyJobs writes the calendars and pauses one by one, and then changes the jobs atomically. Only a list that is too long
-// for a log entry is applied job by job.
+// applyJobs writes calendars, pauses and resources one by one, and then changes the jobs atomically. Only a list that is too
+// long for a log entry is applied job by job.
 //
 // The state stores the response under the idempotency key, so a retry does not undo what others have changed since.
 func (a *API) applyJobs(c *call, q applyParams) error {

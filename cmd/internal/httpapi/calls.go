@@ -54,7 +54,8 @@ func (a *API) identifyCaller(c *call) error {
 	password, ambient := presentedToken(c.r)
 	_, isToken := matchToken(tokens, hashToken(password))
 	_, forwarded := c.r.Context().Value(callerKey{}).(caller)
-	if signed := cmp.Or(h.Get(headerGitHub), h.Get(headerStripe), h.Get(headerStandard)) != ""; forwarded || isToken || a.opts.Out != nil || !signed && (password == "" || ambient) {
+	mayHaveKey := cmp.Or(h.Get(headerGitHub), h.Get(headerStripe), h.Get(headerStandard)) != "" || password != "" && !ambient
+	if !mayHaveKey || isToken || forwarded || a.opts.Out != nil {
 		return a.identify(c)
 	}
 	// Signatures differ each time, so the job stands in for the token: its callers are not delayed until one is wrong.
@@ -76,7 +77,7 @@ func (a *API) identifyCaller(c *call) error {
 		}
 	}
 	if a.guesses.record(c.r, guess, c.delivery != nil); c.delivery == nil { // the same for all jobs, so that it reveals none
-		return c.challenge("this member does not know the token, and it is no key of the job; or the signature is wrong or older than five minutes")
+		return c.challenge("this member does not know the token or key, or the signature is wrong or older than five minutes")
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func (a *API) latestCatalog(ctx context.Context) (catalog, error) {
 	return a.catalogFrom(ctx, func(ctx context.Context) (*orrerypb.Response, error) { return a.askLeader(ctx, statusRequest()) })
 }
 
-// catalogFrom reads a status, and the calendars and pauses only if they have changed since the last call.
+// catalogFrom reads a status, and the definitions only if they have changed since the last call.
 func (a *API) catalogFrom(ctx context.Context, read func(context.Context) (*orrerypb.Response, error)) (k catalog, err error) {
 	if k.status, err = read(ctx); err != nil {
 		return k, err
@@ -73,7 +73,7 @@ func (a *API) catalogFrom(ctx context.Context, read func(context.Context) (*orre
 	return k, nil
 }
 
-// namedViews reads all pages of a list of calendars and pauses.
+// namedViews reads all pages of a list of definitions.
 func (a *API) namedViews(ctx context.Context, r *orrerypb.ListNamedRequest) (all []*orrerypb.NamedView, err error) {
 	for {
 		response, err := a.ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListNamed{ListNamed: r}})
@@ -100,13 +100,13 @@ func (k catalog) pause(name string) *orrery.PausePlan {
 	return nil
 }
 
-// windows returns the windows of pauses that overlap [from, to), at most each for one pause; a zero to is no limit.
-// Those of the widest pauses come first.
-func (k catalog) windows(pauses orrery.Pauses, from, to time.Time, each int) (all []api.Window) {
-	widest := func(x, y *orrery.PausePlan) int { return min(len(x.Jobs), 1) - min(len(y.Jobs), 1) }
-	for _, p := range slices.SortedStableFunc(slices.Values(pauses), widest) {
+// windows returns the windows of pauses that overlap [from, to), at most limit for each pause. A zero to is no end. Pauses
+// that name jobs come last.
+func (k catalog) windows(pauses orrery.Pauses, from, to time.Time, limit int) (all []api.Window) {
+	namesJobs := func(x, y *orrery.PausePlan) int { return min(len(x.Jobs), 1) - min(len(y.Jobs), 1) }
+	for _, p := range slices.SortedStableFunc(slices.Values(pauses), namesJobs) {
 		w, ok := p.Window(from)
-		for n := 0; n < each && ok && (to.IsZero() || w.From.Before(to)); n++ {
+		for n := 0; n < limit && ok && (to.IsZero() || w.From.Before(to)); n++ {
 			all = append(all, api.Window{
 				Pause: p.Name, From: w.From.UTC(), Until: w.Until.UTC(), Active: w.Contains(time.Now()),
 				Whom: p.DescribeCovered(), By: k.records[namedKey{api.KindPause, p.Name}].GetAuthor().GetWho(),
@@ -161,7 +161,7 @@ func (a *API) Measure(set func(name, help string, counter bool, value float64, l
 	defer cancel()
 	k, err := a.catalog(ctx)
 	ending, errEnding := a.runningOut(ctx, k)
-	usages, errUsages := a.usages(ctx, k, sortedKeys(k.capacities))
+	usages, errUsages := a.usages(ctx, sortedKeys(k.capacities))
 	if cmp.Or(err, errEnding, errUsages) != nil {
 		return
 	}
@@ -179,12 +179,14 @@ func (a *API) Measure(set func(name, help string, counter bool, value float64, l
 func (k catalog) shortfall(job orrery.Job, members []orrery.Candidate) string {
 	p, pause := k.placement(job, members), ""
 	for _, m := range members {
-		w, paused := k.pauses.OfMember(m.Tags).At(time.Now())
-		if p.Against(m) == "" && !paused {
-			return ""
-		} else if p.Against(m) == "" {
-			pause = "every matching member is paused (" + w.Pause + ")"
+		if p.Against(m) != "" {
+			continue
 		}
+		w, paused := k.pauses.OfMember(m.Tags).At(time.Now())
+		if !paused {
+			return ""
+		}
+		pause = "every matching member is paused (" + w.Pause + ")"
 	}
 	return cmp.Or(pause, p.Shortfall(members))
 }

@@ -97,7 +97,7 @@ const maxJobs = 250_000
 // expand to gigabytes.
 const maxDeclared = 16 << 20
 
-// decodeChanges returns the changes of all jobs of the list in the body, decoded, and the calendars and pauses that
+// decodeChanges returns the changes of all jobs of the list in the body, decoded, and the other definitions that
 // change. It is for bodies of at most MaxBody.
 func (a *API) decodeChanges(c *call, q pruneParams) (changes []jobChange, named []api.Named, err error) {
 	end, err := c.acquireList()
@@ -160,7 +160,7 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 		return nil, err
 	}
 	if len(d.wanted) == 0 && d.definitions != nil {
-		list.Jobs = nil // calendars and pauses alone must not prune all jobs
+		list.Jobs = nil // other definitions alone must not prune all jobs
 	}
 	list.Prune, list.PruneScope, list.Scope = list.Prune || q.Prune, list.PruneScope || q.PruneScope, cmp.Or(list.Scope, q.Scope)
 	d.scope = list.Scope
@@ -219,7 +219,7 @@ type planner struct {
 
 	// While the list is read:
 	wanted      map[string]*listedJob     // kept if waits is set
-	definitions []*definition.Definition  // calendars and pauses
+	definitions []*definition.Definition  // all but jobs
 	deferred    []listedJob               // jobs with days, whose calendars may follow
 	listed      int                       // number of jobs
 	waits       bool                      // some job has wait_for
@@ -259,7 +259,7 @@ func (d *planner) add(read *definition.Definition) error {
 	return nil
 }
 
-// addDeferred validates the calendars and pauses of the list, and then the jobs that may use them.
+// addDeferred validates the other definitions of the list, and then the jobs that may use its calendars.
 func (d *planner) addDeferred() (err error) {
 	var invalid []api.Mistake
 	d.catalog, invalid = d.with(d.definitions)

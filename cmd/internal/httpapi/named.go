@@ -1,10 +1,7 @@
 package httpapi
 
 import (
-	"cmp"
-	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -43,28 +40,28 @@ func (k catalog) view(v *orrerypb.NamedView) api.NamedView {
 		Kind: named.GetKind(), Name: named.GetName(), Definition: api.FromNamed(named),
 		Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(),
 	}
-	if view.Kind != api.KindPause {
-		view.Users, view.AllUsers = slices.Clone(v.GetJobs()), int(v.GetUses())+len(v.GetPauses())
+	if view.Kind == api.KindPause {
+		if plan, err := orrery.ParsePause(wire.ToPause(named), k.cfg); err == nil { // a former version may name a deleted calendar
+			view.Text, view.Warnings = plan.DescribeCovered()+", "+plan.Describe(), plan.Warnings(k.cfg, now)
+			for _, w := range k.windows(orrery.Pauses{plan}, now, time.Time{}, 1) {
+				view.Window = &w
+			}
+		}
+		return view
 	}
-	if view.Kind == api.KindResource {
-		view.Text = "capacity " + string(view.Definition.Capacity)
-	} else if view.Kind == api.KindCalendar {
-		calendar := wire.ToCalendar(named)
-		view.Text, view.Warnings = orrery.NewCalendars(calendar).Describe(view.Name, k.today()), calendar.Warnings(k.today())
-		for _, pause := range v.GetPauses() {
-			view.Users = append(view.Users, "pause "+pause)
-		}
-	} else if plan, err := orrery.ParsePause(wire.ToPause(named), k.cfg); err == nil { // a former version may name a deleted calendar
-		view.Text, view.Warnings = plan.DescribeCovered()+", "+plan.Describe(), plan.Warnings(k.cfg, now)
-		for _, w := range k.windows(orrery.Pauses{plan}, now, time.Time{}, 1) {
-			view.Window = &w
-		}
+	view.Text, view.Warnings = "capacity "+string(view.Definition.Capacity), view.Definition.Warnings(k.cfg, now)
+	if view.Kind == api.KindCalendar {
+		view.Text = orrery.NewCalendars(wire.ToCalendar(named)).Describe(view.Name, k.today())
+	}
+	view.Users, view.AllUsers = slices.Clone(v.GetJobs()), int(v.GetUses())+len(v.GetPauses())
+	for _, pause := range v.GetPauses() {
+		view.Users = append(view.Users, "pause "+pause)
 	}
 	return view
 }
 
-// named reads calendars or pauses: all of a kind, or the one with a name, which it follows with its former versions if
-// these are requested. It sets the ETag of that one.
+// named reads all definitions of a kind, or one by name. For one, it sets the ETag, and appends the former versions if
+// they are requested.
 func (c *call) named(r *orrerypb.ListNamedRequest) ([]api.NamedView, error) {
 	k, err := c.api.catalog(c.r.Context())
 	if err != nil {
@@ -76,7 +73,7 @@ func (c *call) named(r *orrerypb.ListNamedRequest) ([]api.NamedView, error) {
 	}
 	var usages map[string]*api.Usage
 	if err == nil && r.Kind == api.KindResource {
-		usages, err = c.api.usages(c.r.Context(), k, slices.DeleteFunc(sortedKeys(k.capacities), func(name string) bool { return r.Name != "" && name != r.Name }))
+		usages, err = c.api.usages(c.r.Context(), slices.DeleteFunc(sortedKeys(k.capacities), func(name string) bool { return r.Name != "" && name != r.Name }))
 	}
 	c.setIndex(freshnessOf(c.r.Context()).minIndex.Load())
 	all := []api.NamedView{}
@@ -96,7 +93,7 @@ func (c *call) named(r *orrerypb.ListNamedRequest) ([]api.NamedView, error) {
 	return all, err
 }
 
-// namedOfPath is the request for the calendar or pause in the path.
+// namedOfPath is the request for the kind and the name in the path.
 func (c *call) namedOfPath() *orrerypb.ListNamedRequest {
 	return &orrerypb.ListNamedRequest{Kind: c.op.kind, Name: c.r.PathValue("name")}
 }
@@ -208,136 +205,4 @@ func (c *call) writeNamedIf(w *orrerypb.WriteNamed) error {
 func (c *call) writeNamed(w *orrerypb.WriteNamed) error {
 	_, err := c.write("/"+w.Named.Kind+"/"+w.Named.Name, &orrerypb.Request{Body: &orrerypb.Request_WriteNamed{WriteNamed: w}})
 	return err
-}
-
-// with validates definitions, and returns the catalog with their calendars and capacities.
-func (k catalog) with(all []*definition.Definition) (after catalog, invalid []api.Mistake) {
-	cfg, capacities := api.WithNamed(k.cfg, definitionsOf(all)), map[string]int64{}
-	maps.Copy(capacities, k.capacities)
-	seen := map[namedKey]bool{}
-	for _, read := range all {
-		key, problems := namedKey{read.Named.Kind(), read.Name()}, read.Problems(cfg)
-		pause, _ := read.Named.ToPause(cfg)
-		if err := cfg.Calendars.Check(pause.Days); err != nil {
-			problems = append(problems, err)
-		}
-		if resource, _ := read.Named.ToResource(); key.kind == api.KindResource {
-			capacities[key.name] = resource.Capacity
-		}
-		if seen[key] {
-			problems = append(problems, errors.New("is in the list twice"))
-		}
-		for _, m := range mistakesOf(read, problems[:min(len(problems), maxListedErrors-len(invalid))]) {
-			m.Kind = key.kind
-			invalid = append(invalid, m)
-		}
-		seen[key] = true
-	}
-	k.cfg, k.capacities = cfg, capacities
-	return k, invalid
-}
-
-func definitionsOf(all []*definition.Definition) (named []api.Named) {
-	for _, read := range all {
-		named = append(named, *read.Named)
-	}
-	return named
-}
-
-// namedChange is a calendar or pause to write.
-type namedChange struct {
-	api.Change
-	named *orrerypb.Named
-}
-
-// planNamed compares valid calendars and pauses with the catalog, and returns their changes, calendars first. after has
-// their calendars; listed has the names and scopes of the jobs that are written with them.
-func (c *call) planNamed(k catalog, after orrery.ClusterConfig, all []*definition.Definition, listed []scheduledJob) (changes []namedChange, err error) {
-	var jobs []scheduledJob
-	for _, read := range all {
-		named := read.Named.ToWire(after)
-		view, current := catalog{cfg: after}.view(&orrerypb.NamedView{Record: &orrerypb.NamedRecord{Named: named}}), k.records[namedKey{named.Kind, named.Name}]
-		change := api.Change{
-			Kind: view.Kind, Name: view.Name, Action: api.ActionCreate, Version: current.GetVersion(),
-			ScheduleText: view.Text, Warnings: append(read.Warnings(), view.Warnings...),
-		}
-		if current != nil {
-			change.Action, change.Changes = api.ActionNone, api.FromNamed(current.GetNamed()).ChangesTo(view.Definition)
-		}
-		for _, field := range change.Changes {
-			change.Action, change.Fields = api.ActionUpdate, append(change.Fields, field.Field)
-		}
-		if change.Action == api.ActionNone { // unlike the list, the catalog knows whether a pause was resumed
-			change.ScheduleText = k.view(&orrerypb.NamedView{Record: current}).Text
-		} else if jobs == nil && view.Kind != api.KindResource {
-			if jobs, err = c.scheduledJobs(k); err != nil {
-				return nil, err
-			}
-		}
-		switch {
-		case change.Action == api.ActionNone:
-		case view.Kind == api.KindCalendar:
-			change.Moves, change.AllMoves = moves(c.r.Context(), jobs, view.Name, after.Calendars)
-		case view.Window != nil:
-			change.Warnings = append(change.Warnings, c.api.coversNothing(wire.ToPause(named), slices.Concat(jobs, listed))...)
-			change.Held = held(c.r.Context(), jobs, wire.ToPause(named), view.Window.From, cmp.Or(view.Window.Until, time.Now()))
-		}
-		changes = append(changes, namedChange{change, named})
-	}
-	slices.SortStableFunc(changes, func(x, y namedChange) int { return strings.Compare(x.Kind, y.Kind) })
-	return changes, nil
-}
-
-const (
-	// maxAffected limits the jobs that a response lists as moved or held.
-	maxAffected = 200
-
-	// maxCompared is the number of different schedules that are compared over a whole year, which takes about a second.
-	// The others are compared over a week.
-	maxCompared = 2000
-)
-
-// moves returns the first due time of each job that differs with other calendars, earliest first, and the number of such
-// jobs. Only the users of one calendar count.
-func moves(ctx context.Context, jobs []scheduledJob, calendar string, calendars *orrery.Calendars) (all []api.DueMove, total int) {
-	now, known := time.Now(), map[*orrery.Schedule]api.DueMove{}
-	for _, j := range jobs {
-		if !slices.Contains(j.calendars, calendar) || ctx.Err() != nil {
-			continue
-		}
-		move, ok := known[j.schedule]
-		if !ok {
-			spec, end := j.spec, now.AddDate(1, 0, 0)
-			if spec.Calendars = calendars; len(known) >= maxCompared {
-				end = now.AddDate(0, 0, 7)
-			}
-			if after, err := orrery.ParseSchedule(spec); err == nil {
-				move = firstMove(j.schedule, after, now, end)
-			}
-			known[j.schedule] = move
-		}
-		if move != (api.DueMove{}) {
-			move.Job = j.name
-			all = append(all, move)
-		}
-	}
-	slices.SortStableFunc(all, func(x, y api.DueMove) int { return x.Before.Compare(y.Before) })
-	return all[:min(len(all), maxAffected)], len(all)
-}
-
-// firstMove returns the first difference between two schedules from now to end, or the zero value. They differ only in
-// their days, so it compares one due time a day.
-func firstMove(before, after *orrery.Schedule, now, end time.Time) (move api.DueMove) {
-	if last := after.Prev(now); last.After(before.Prev(now)) {
-		move.Past, move.Before, move.After = last, before.Next(now), after.Next(now)
-		return move
-	}
-	for at := now; at.Before(end); {
-		was, will := before.Next(at), after.Next(at)
-		if !was.Equal(will) || was.IsZero() {
-			return api.DueMove{Before: was, After: will}
-		}
-		at = (orrery.DateOf(was, before.Zone()) + 1).Start(before.Zone()).Add(-1)
-	}
-	return move
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// usages returns who holds and who waits for each of the named resources that belongs to the cluster.
-func (a *API) usages(ctx context.Context, k catalog, names []string) (map[string]*api.Usage, error) {
-	if names = slices.DeleteFunc(names, func(name string) bool { _, is := k.capacities[name]; return !is }); len(names) == 0 {
+// usages returns who holds and who waits for each of the named resources.
+func (a *API) usages(ctx context.Context, names []string) (map[string]*api.Usage, error) {
+	if len(names) == 0 {
 		return nil, nil
 	}
 	response, err := a.ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_ResourceUse{ResourceUse: &orrerypb.ResourceUseRequest{Names: names}}})
@@ -69,7 +69,7 @@ func (a *API) addResources(c *call, s *api.Status) error {
 	if err != nil {
 		return err
 	}
-	usages, err := a.usages(c.r.Context(), k, sortedKeys(k.capacities))
+	usages, err := a.usages(c.r.Context(), sortedKeys(k.capacities))
 	first := len(s.Problems)
 	for _, name := range sortedKeys(usages) {
 		u := usages[name]

@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"fmt"
@@ -8,7 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // awaitRuns waits until a job has these states, oldest first, and returns its executions.
@@ -208,4 +214,35 @@ func TestWrongKeysCountAsWrongTokens(t *testing.T) {
 	defer cancel()
 	awaitStatus(t, statuses, 429)
 	w.a.ask("GET", "/v1/jobs", "", with("run")).want(429, "too many unknown tokens")
+}
+
+func TestStatusNamesTriggersThatDoNotWork(t *testing.T) {
+	w := newWorld(t)
+	for _, member := range []string{"b", "gone"} {
+		w.seen.Emit("", actors.MemberReported{Member: member, Resources: map[string]int64{"gpu": 2}, WatchProblems: map[string]string{"import": "no such folder"}})
+	}
+	if r := w.b.ask("GET", "/v1/status", "").want(200, "a trigger of job import has a problem on b: no such folder"); strings.Contains(r.body, "on gone") {
+		t.Errorf("the report of a failed member counts: %s", r.body)
+	}
+	w.b.ask("GET", "/v1/members?resources", "").want(200, `"resources":{"gpu":2}`)
+}
+
+func TestARunSaysThatItsMembersArePaused(t *testing.T) {
+	w := newWorld(t)
+	w.a.tags = map[string]string{"role": "db"}
+	w.a.ask("PUT", "/v1/pauses/patch", "members: {role: db}").want(200, "")
+	w.a.ask("POST", "/v1/jobs", job("a", "true", `"tags":{"role":"db"}`)).want(201, "")
+	w.a.ask("GET", "/v1/executions/"+w.a.run("a"), "").want(200, "every matching member is paused (patch)")
+}
+
+func TestATestRunGetsValues(t *testing.T) {
+	w := newWorld(t, func(o *httpapi.Options) {
+		o.TestRun = func(_ context.Context, run *orrerypb.RunAttempt, _ func(spool.Record) error) (orrery.Result, error) {
+			return orrery.Result{Succeeded: fmt.Sprint(run.GetParams().GetPlain()) == "map[a:1 b:2]" && run.GetDate() != 0}, nil
+		}
+	})
+	draft := job("a", "true", `"params":{"a":{},"b":{"default":2}}`)
+	w.a.ask("POST", "/v1/jobs:test", draft).want(400, "parameter a: missing")
+	w.a.ask("POST", "/v1/jobs:test?params[a]=1&params[c]=1", draft).want(400, "no such parameter")
+	w.a.ask("POST", "/v1/jobs:test?params[a]=1", draft).want(200, `"state":"succeeded"`)
 }

@@ -58,14 +58,9 @@ func (a *API) testJob(c *call, q testJobParams) error {
 	if err != nil {
 		return err
 	}
-	values, err := job.Params.Resolve(orrery.Given{Values: q.Params}, orrery.Given{}, nil)
-	if err != nil {
-		return err
-	}
-	all := map[string]string{}
-	maps.Copy(all, q.Params) // seal rejects unknown ones
-	maps.Copy(all, values.Given().Values)
-	params, err := a.seal(job.Params, all)
+	values, _ := job.Params.Resolve(orrery.Given{Values: q.Params}, orrery.Given{}, nil) // seal reports the errors
+	maps.Copy(q.Params, values.Given().Values)
+	params, err := a.seal(job.Params, q.Params)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -60,6 +61,7 @@ type member struct {
 	inner  *httptest.Server
 	outer  *httptest.Server
 	ready  error
+	tags   map[string]string // of a, in the list of members
 	lags   map[string]uint64
 	clock  time.Duration // clock offset
 
@@ -278,8 +280,10 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 	return response, err
 }
 func (m *member) Members() []api.Member {
+	tags := map[string]string{}
+	maps.Copy(tags, m.tags)
 	return []api.Member{
-		{Name: "a", ID: "a", Addr: "127.0.0.1", Port: 8946, Status: 1, StatusText: "alive", Server: true, Tags: map[string]string{}, Executors: []string{"http", "shell"}},
+		{Name: "a", ID: "a", Addr: "127.0.0.1", Port: 8946, Status: 1, StatusText: "alive", Server: true, Tags: tags, Executors: []string{"http", "shell"}},
 		{Name: "b", ID: "b", Addr: "127.0.0.1", Port: 8947, Status: 1, StatusText: "alive", Tags: map[string]string{}, Executors: []string{"grpc"}},
 		{Name: "gone", ID: "gone", Addr: "127.0.0.1", Port: 8948, Status: 4, StatusText: "failed", Server: true, Tags: map[string]string{}, Executors: []string{"magic"}},
 	}
@@ -287,7 +291,11 @@ func (m *member) Members() []api.Member {
 func (m *member) Leader() string { return "a" }
 func (m *member) Ready() error   { return m.ready }
 func (m *member) Standing() httpapi.Standing {
-	return httpapi.Standing{Leader: m.Leader(), CaughtUp: true, ClockAhead: m.clock}
+	s := httpapi.Standing{Leader: m.Leader(), CaughtUp: true, ClockAhead: m.clock}
+	if m.server {
+		s.Reports = m.seen.Reports()
+	}
+	return s
 }
 func (m *member) Spool() httpapi.Spool {
 	if !m.server {
