@@ -195,7 +195,7 @@ func TestAHolderIsLeased(t *testing.T) {
 	}
 }
 
-// Whatever is run, ended, refused or committed late, no capacity is exceeded, and everything runs in the end.
+// In any order of runs, ends, refusals and late commits, no capacity is exceeded, and everything runs in the end.
 func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		draw, k := seeded(rapid.Uint64().Draw(r, "seed")), yard(t, amounts{"a": 2, "b": 1}, "m1", "m2")

@@ -152,7 +152,7 @@ func (q query) verdict(uid uint64, now time.Time) *orrerypb.CheckFinish {
 }
 
 // promise returns the current promise of a job that has a check. Once its due time has come, it
-// stays, whatever happens to the schedule; until then it follows edits.
+// stays, even if the schedule changes; until then it follows edits.
 func (q query) promise(j *orrerypb.JobState, def *Definition, now time.Time) *orrerypb.FinishCheck {
 	was, at := j.Finish, now.UnixNano()
 	switch {

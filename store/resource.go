@@ -11,7 +11,7 @@ import (
 )
 
 // The leader's Dispatcher decides who gets resources. The state indexes who holds and who wants them,
-// and refuses an assignment beyond the capacity of one of the cluster's, whatever any leader believes.
+// and refuses an assignment beyond the capacity of a cluster resource, even if a leader proposes it.
 // Both indices are derived from the executions, so nothing can leak.
 
 // Capacity returns the capacity of one of the cluster's resources. Any other name is asked of members.
