@@ -101,7 +101,11 @@ func (c *call) jobOfBody(k catalog) (job orrery.Job, tally *orrerypb.Tally, sour
 		}
 	}
 	if job, err = c.api.validateAndWarn(c, j, k.cfg); err != nil {
-		if k, err = c.api.catalog(c.r.Context()); err != nil {
+		read := c.api.catalog
+		if k.cfg.Calendars.Check(job.Days) != nil {
+			read = c.api.latestCatalog // the calendar may just have been written through another member
+		}
+		if k, err = read(c.r.Context()); err != nil {
 			return job, nil, source, err
 		}
 		job, err = c.api.validateAndWarn(c, j, k.cfg)

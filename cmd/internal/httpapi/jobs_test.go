@@ -112,6 +112,14 @@ func TestAMemberThatIsBehindAsksTheLeaderForAJob(t *testing.T) {
 	w.b.ask("POST", "/v1/jobs/backup/run", "").want(404, "")
 }
 
+// A calendar that was written through one member a moment ago can be used through another.
+func TestAMemberThatIsBehindAsksTheLeaderForACalendar(t *testing.T) {
+	w := raisedWorld(t)
+	w.a.ask("PUT", "/v1/calendars/closed", "dates: 12-25").want(200, "")
+	w.b.behind = true
+	w.b.ask("POST", "/v1/jobs", `{"name": "a", "schedule": "@daily", "command": "true", "days": {"except": ["closed"]}}`).want(201, "")
+}
+
 func TestInvalidJobs(t *testing.T) {
 	w := newWorld(t)
 	for name, test := range map[string]struct {

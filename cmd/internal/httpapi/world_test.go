@@ -270,6 +270,9 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 		before()
 	}
 	response, err := m.host.AskInTurn(ctx, r, func() { httpapi.Sent(ctx) })
+	if status := r.GetStatus(); status != nil && m.behind && !status.GetConsistent() && err == nil {
+		response.Revision = 0 // no calendar yet
+	}
 	if between := m.between; between != nil && !read {
 		m.between = nil
 		m.deaf = between()
