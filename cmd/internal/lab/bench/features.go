@@ -79,7 +79,9 @@ func (b *Bench) bookings(ctx context.Context, r *Result) error {
 			err := c.clients(ctx, b.opts.Bookings, func(ctx context.Context, i int) error {
 				return c.book(ctx, "remind", i, began.AddDate(1, 0, i%365))
 			})
-			r.note("%.0f bookings were written per second", float64(b.opts.Bookings)/time.Since(began).Seconds())
+			if err == nil {
+				r.note("%.0f bookings were written per second", float64(b.opts.Bookings)/time.Since(began).Seconds())
+			}
 			return err
 		}
 	})
