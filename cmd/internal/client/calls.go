@@ -131,15 +131,10 @@ func (c *Client) SetEnabled(ctx context.Context, name string, enabled bool) (job
 
 // Run starts an execution and returns its ID.
 func (c *Client) Run(ctx context.Context, name string) (execution string, err error) {
-	return c.RunFor(ctx, name, "")
+	return c.RunWith(ctx, name, "", nil)
 }
 
-// RunFor is Run for a date such as 2027-05-06; "" is today.
-func (c *Client) RunFor(ctx context.Context, name, date string) (execution string, err error) {
-	return c.RunWith(ctx, name, date, nil)
-}
-
-// RunWith is RunFor with values for the job's parameters.
+// RunWith is Run for a date such as 2027-05-06, with values for the job's parameters. The date "" is today.
 func (c *Client) RunWith(ctx context.Context, name, date string, values map[string]string) (execution string, err error) {
 	v := query("date", date)
 	maps.Copy(v, flag("strict", len(values) > 0))

@@ -42,7 +42,7 @@ func TestCallsAreRequests(t *testing.T) {
 		"GET /v1/executions?limit=5&output_size_limit=0&state=running%2Ccancelling": func(ctx context.Context, c *Client) { c.Running(ctx, 5) },
 		"GET /v1/jobs/a/executions/7/output":                                        func(ctx context.Context, c *Client) { c.Output(ctx, "a", "7", io.Discard) },
 
-		"POST /v1/jobs/a/run?date=2027-05-06":                 func(ctx context.Context, c *Client) { c.RunFor(ctx, "a", "2027-05-06") },
+		"POST /v1/jobs/a/run?date=2027-05-06":                 func(ctx context.Context, c *Client) { c.RunWith(ctx, "a", "2027-05-06", nil) },
 		"GET /v1/calendars":                                   func(ctx context.Context, c *Client) { c.ListNamed(ctx, api.KindCalendar) },
 		"GET /v1/pauses/p":                                    func(ctx context.Context, c *Client) { c.Named(ctx, api.KindPause, "p") },
 		"GET /v1/pauses/p/versions":                           func(ctx context.Context, c *Client) { c.NamedVersions(ctx, api.KindPause, "p") },

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
@@ -34,23 +33,6 @@ func (c *Client) PutNamed(ctx context.Context, n api.Named, dryRun bool) (change
 // DeleteNamed deletes a calendar, pause or resource and returns it.
 func (c *Client) DeleteNamed(ctx context.Context, kind, name string) (v api.NamedView, err error) {
 	return v, c.do(ctx, http.MethodDelete, namedPath(kind, name), nil, &v)
-}
-
-// Config returns the cluster's settings with its calendars. Older servers have no calendars.
-func (c *Client) Config(ctx context.Context) (cfg orrery.ClusterConfig, err error) {
-	var settings api.ClusterConfig
-	if err := c.get(ctx, "/v1/cluster/config", nil, &settings); err != nil {
-		return cfg, err
-	}
-	views, err := c.ListNamed(ctx, api.KindCalendar)
-	if err != nil && orrery.CodeOf(err) != orrery.Invalid {
-		return cfg, err
-	}
-	cfg, err = settings.ToDomain()
-	for _, v := range views {
-		cfg.Calendars = cfg.Calendars.With(v.Definition.ToCalendar())
-	}
-	return cfg, err
 }
 
 // Held returns the due times that a pause holds. The name "" is the pause of the whole schedule. missed is as for
