@@ -186,6 +186,8 @@ func (p Placement) able(c *Candidate) bool {
 	return c.offers(p.Executor) && !(p.Params && c.NoParams) && (len(p.Uses) == 0 || p.exceeds(c) == "")
 }
 
+func (c *Candidate) slotsFull() bool { return c.Slots > 0 && c.Running >= c.Slots }
+
 func (c *Candidate) offers(executor string) bool {
 	return executor == "" || c.Executors == nil || slices.Contains(c.Executors, executor)
 }
@@ -363,7 +365,7 @@ func (p Placement) Against(c Candidate) string {
 		return "has " + FormatAmount(short, has) + " of " + short + ", and the job uses " + FormatAmount(short, p.Uses[short])
 	case c.Drains:
 		return "is draining"
-	case c.Slots > 0 && c.Running >= c.Slots:
+	case c.slotsFull():
 		return "is full"
 	case p.full(&c):
 		return "has too little free " + join(p.Lacks(c))

@@ -23,6 +23,11 @@ const (
 	ResourceMemory = "memory" // bytes
 )
 
+// BuiltinResource reports whether name is one of the resources that every member has.
+func BuiltinResource(name string) bool {
+	return name == ResourceSlots || name == ResourceCPU || name == ResourceMemory
+}
+
 const (
 	// MaxResources is the maximum number of resources in a cluster. Every server holds them all.
 	MaxResources = 1000
@@ -37,7 +42,7 @@ func (r Resource) Validate() error { return cmp.Or(r.Problems()...) }
 // Problems returns an Error with code Invalid for each mistake. Each begins with its field.
 func (r Resource) Problems() []error {
 	name := checkName("resource", r.Name)
-	if r.Name == ResourceSlots || r.Name == ResourceCPU || r.Name == ResourceMemory {
+	if BuiltinResource(r.Name) {
 		name = Invalidf("resource %q: each member has its own; choose another name", r.Name)
 	}
 	return withoutNil([]error{name, checkDefinition("description", r.Description, nil), checkAmount("capacity", r.Capacity, 0)})
@@ -115,7 +120,7 @@ func (p Placement) Lacks(c Candidate) (resources []string) {
 			resources = append(resources, resource)
 		}
 	}
-	if p.Uses[ResourceSlots] == 0 && c.Slots > 0 && c.Running >= c.Slots {
+	if p.Uses[ResourceSlots] == 0 && c.slotsFull() {
 		resources = append(resources, ResourceSlots)
 	}
 	slices.Sort(resources)
@@ -124,5 +129,5 @@ func (p Placement) Lacks(c Candidate) (resources []string) {
 
 // full reports whether the work lacks anything on a member.
 func (p Placement) full(c *Candidate) bool {
-	return c.Slots > 0 && c.Running >= c.Slots || len(p.Uses) > 0 && p.Lacks(*c) != nil
+	return c.slotsFull() || len(p.Uses) > 0 && p.Lacks(*c) != nil
 }

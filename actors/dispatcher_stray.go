@@ -72,7 +72,7 @@ func restartable(job orrery.Job, n int) bool {
 		return false
 	}
 	for name := range job.Uses {
-		if name != orrery.ResourceSlots && name != orrery.ResourceCPU && name != orrery.ResourceMemory {
+		if !orrery.BuiltinResource(name) {
 			return true
 		}
 	}

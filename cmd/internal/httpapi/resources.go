@@ -53,7 +53,7 @@ func (k catalog) useWarnings(job orrery.Job) (all []string) {
 		switch near := orrery.Nearest(name, sortedKeys(k.capacities)); {
 		case ofCluster && job.Uses[name] > capacity:
 			all = append(all, fmt.Sprintf("uses.%s: %d is more than its capacity, %d", name, job.Uses[name], capacity))
-		case ofCluster || name == orrery.ResourceSlots || name == orrery.ResourceCPU || name == orrery.ResourceMemory:
+		case ofCluster || orrery.BuiltinResource(name):
 		case near != "":
 			all = append(all, fmt.Sprintf("uses.%s: no such resource, so the job waits for a member that has it; did you mean %s?", name, near))
 		default:

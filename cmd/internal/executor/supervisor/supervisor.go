@@ -285,7 +285,7 @@ func (s *Supervisor) plan(p *process) (task.Plan, error) {
 		params[name] = p.secrets[orrery.SealedName(name)]
 	}
 	withDate := maps.Clone(params)
-	withDate["date"] = orrery.Date(p.run.GetDate()).String()
+	withDate[orrery.DateParam] = orrery.Date(p.run.GetDate()).String()
 	config, err := orrery.FillOptions(p.run.GetExecutor(), p.run.GetExecutorConfig(), p.secrets, withDate)
 	if err != nil {
 		return task.Plan{}, err
