@@ -224,9 +224,13 @@ func (s *Schedule) Moved(due time.Time) (text string) {
 // WaitWarnings names each job in WaitFor that is not due on a date of the coming year on which j is. job
 // returns the other definitions. Jobs whose due times depend on more than those are left out.
 func (j Job) WaitWarnings(cfg ClusterConfig, now time.Time, job func(name string) (Job, bool)) (all []string) {
+	if len(j.WaitFor) == 0 {
+		return nil
+	}
+	own := j.plainSchedule(cfg)
 	for _, need := range j.WaitFor {
 		other, _ := job(need.Job)
-		own, theirs := j.plainSchedule(cfg), other.plainSchedule(cfg)
+		theirs := other.plainSchedule(cfg)
 		if own == nil || theirs == nil || len(other.Needs) > 0 {
 			continue
 		}

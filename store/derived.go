@@ -407,10 +407,13 @@ func (c *transaction) keepSpan(x *execution, how orrery.Outcome, result *orreryp
 	if result.GetStartedNs() != 0 {
 		ran = time.Duration(result.GetFinishedNs() - result.GetStartedNs())
 	}
-	before := median(j.JobState)
+	promised, before := c.meta.FinishChecks > 0, time.Duration(0)
+	if promised { // only finish_by depends on medians
+		before = median(j.JobState)
+	}
 	j.Succeeded, j.Failed = addSpan(j.Succeeded, j.Failed, how, ran)
 	c.saveJob(j)
-	if median(j.JobState) > before {
+	if promised && median(j.JobState) > before {
 		c.checkSoon(j, 0)
 	}
 }
