@@ -21,7 +21,7 @@ type ClusterConfig struct {
 	Compat          Compat        // for jobs that set none; CompatDefault is CompatNone
 	Notify          ClusterNotify // what the members' own webhooks receive
 
-	// Calendars are not a setting, but whoever reads a schedule needs them. Each change makes a new set.
+	// Calendars are not a setting. They are here because parsing a schedule needs them. Each change makes a new set.
 	Calendars *Calendars
 }
 

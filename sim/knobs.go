@@ -31,7 +31,7 @@ var ownKnobs = orrery.Knobs{
 	{Name: knobCanary, Component: "simulator", Breaks: "the history has one due time decided twice; if no promise catches this, no other result can be trusted"},
 	{Name: knobAcceptCorrupt, Component: "codec", Breaks: "frames with a wrong checksum are accepted"},
 	{Name: knobAcceptForeign, Component: "codec", Breaks: "frames sealed for another cluster are accepted"},
-	{Name: knobHearNamesake, Component: "transport", Breaks: "any agent that uses a member's name is taken for that member after a restart, whatever gossip reports"},
+	{Name: knobHearNamesake, Component: "transport", Breaks: "any agent with a member's name is accepted as that member restarted, even if gossip disagrees"},
 	{Name: knobForgetSync, Component: "disk", Breaks: "the disk reports writes as durable that are only in memory and are lost with the power"},
 }
 

@@ -1,4 +1,4 @@
-# https://github.com/ironmansoftware/powershell-universal/issues/2024, and issue 4337 there
+# https://github.com/ironmansoftware/powershell-universal/issues/2024, and https://github.com/ironmansoftware/powershell-universal/issues/4337
 # A computer in maintenance should get no jobs, and a job that needs it should not stay queued forever.
 pause: rack-a
 schedule: "0 1 * * SUN"
