@@ -159,6 +159,9 @@ func (s *Scheduler) Receive(msg any) {
 		s.reset()
 	case ClockSet:
 		s.clock.Clock = m.Clock
+		if s.step == schedulerReading {
+			s.read() // the answer would compare the old time with timers that have been shifted
+		}
 		s.wake()
 	case CatalogChanged:
 		s.catalogChanged(m.Catalog)

@@ -126,7 +126,7 @@ func (j *judge) expect(job *job, w work) {
 		return
 	}
 	since, entered := cmp.Or(w.since, w.at), w.at
-	if w.ready != nil && !w.booked {
+	if !w.booked {
 		entered = since // or at any time after that
 	}
 	if (job.atOnce() > 0 || w.backfill) && w.at < job.doubtful || job.skips() && !w.backfill && !w.booked && !w.serial && job.today.touch(entered-spare, w.at-1) {
