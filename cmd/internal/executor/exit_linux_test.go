@@ -297,8 +297,9 @@ func TestKeepChildren(t *testing.T) {
 			line, pids, beats := server(t, c.apart)
 			r := m.run(shellOf(1, map[string]string{"command": line, "keep_children": "yes", "timeout": "60"}))
 			pid := readPID(t, pids)
-			want := fmt.Sprintf("orrery: still running: server (pid %d)", pid)
-			if !r.Succeeded || !strings.Contains(string(r.Output), "started\n") || !strings.Contains(string(r.Output), want) {
+			want := fmt.Sprintf("server (pid %d)", pid) // before or after its sleep, as pids wrap
+			output, listed, _ := strings.Cut(string(r.Output), "orrery: still running: ")
+			if !r.Succeeded || !strings.Contains(output, "started\n") || !strings.Contains(listed, want) {
 				t.Fatalf("%+v: %q, want %q", r, r.Output, want)
 			}
 			alive := func(when string) {
