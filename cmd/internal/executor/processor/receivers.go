@@ -23,21 +23,13 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/syslog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
 // maxSyslogText bounds the text of one message; longer text continues in the next. With its
 // header, it fits the usual default limit of 8 KiB.
 const maxSyslogText = 7 << 10
-
-// syslogPort is the usual port without TLS.
-const syslogPort = "514"
-
-// The severities in use.
-const (
-	severityError = 3
-	severityInfo  = 6
-)
 
 // syslogReceiver sends each line as a message: in RFC 5424 format over the network, and in the
 // traditional format to the local syslog.
@@ -54,17 +46,9 @@ func newSyslog(o *orrery.OptionValues, files task.TLS) Receiver {
 	return &syslogReceiver{address: addressOf(o), files: files, facility: max(0, facility), tag: o.Text("tag"), framing: o.Word("framing")}
 }
 
-// framed frames a message for a stream. RFC 5425 requires octet counting with TLS. Plain TCP on
-// port 514 gets newlines, as receivers there usually read lines and would merge all messages.
+// framed frames a message for a stream.
 func (r *syslogReceiver) framed(message []byte) []byte {
-	framing := r.framing
-	if framing == "" && r.address.Scheme == "tcp" && cmp.Or(r.address.Port(), syslogPort) == syslogPort {
-		framing = "lines"
-	}
-	if framing == "lines" {
-		return append(message, '\n')
-	}
-	return fmt.Appendf(nil, "%d %s", len(message), message)
+	return syslog.Frame(message, r.address, r.framing)
 }
 
 func (r *syslogReceiver) String() string {
@@ -79,11 +63,7 @@ var LocalSyslog = []string{"/dev/log", "/var/run/syslog", "/var/run/log"}
 
 func (r *syslogReceiver) connect(ctx context.Context) (net.Conn, error) {
 	if r.address != nil {
-		port := syslogPort
-		if r.address.Scheme == "tls" {
-			port = "6514"
-		}
-		return dialReceiver(ctx, r.address, r.files, port)
+		return dialReceiver(ctx, r.address, r.files, syslog.Port(r.address))
 	}
 	var all []error
 	for _, path := range LocalSyslog {
@@ -126,27 +106,14 @@ func (r *syslogReceiver) send(conn net.Conn, o attemptOutput) error {
 }
 
 func (r *syslogReceiver) message(o attemptOutput, at time.Time, text []byte) []byte {
-	priority := 8*r.facility + severityInfo
+	h := syslog.Header{Facility: r.facility, Severity: syslog.Info, At: at, App: cmp.Or(r.tag, o.job), Process: o.attempt.String()}
 	if !o.result.Succeeded {
-		priority = 8*r.facility + severityError
+		h.Severity = syslog.Error
 	}
-	tag := headerField(cmp.Or(r.tag, o.job), 48)
 	if r.address == nil {
-		return fmt.Appendf(nil, "<%d>%s %s[%v]: %s", priority, at.Local().Format(time.Stamp), tag, o.attempt, text)
+		return fmt.Appendf(nil, "<%d>%s %s[%s]: %s", h.Priority(), at.Local().Format(time.Stamp), syslog.Field(h.App, 48), h.Process, text)
 	}
-	host, _ := os.Hostname()
-	return fmt.Appendf(nil, "<%d>1 %s %s %s %v - - %s", priority, at.Format("2006-01-02T15:04:05.000000Z07:00"), headerField(host, 255), tag, o.attempt, text)
-}
-
-// headerField returns text for an RFC 5424 header field: printable ASCII of limited length.
-func headerField(text string, limit int) string {
-	text = strings.Map(func(c rune) rune {
-		if c <= ' ' || c > '~' {
-			return '_'
-		}
-		return c
-	}, text)
-	return cmp.Or(text[:min(len(text), limit)], "-")
+	return h.Message(text)
 }
 
 // chunks splits text into parts of at most n bytes, between characters if possible. Empty text
