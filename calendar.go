@@ -17,6 +17,7 @@ const MaxCalendars = 1000
 type Calendar struct {
 	Name        string // as for jobs, but not one that reads as dates, such as sat or 12-25
 	Description string
+	Scope       string // whose jobs may name it; "": all
 
 	// Dates has entries in these forms, each optionally followed by a label:
 	//
@@ -32,7 +33,7 @@ func (c Calendar) Validate() error { return cmp.Or(c.Problems()...) }
 
 // Problems returns an Error with code Invalid for each mistake. Each begins with its field.
 func (c Calendar) Problems() []error {
-	all := []error{checkName("calendar", c.Name), checkDefinition("dates", c.Description, c.Dates)}
+	all := []error{checkName("calendar", c.Name), checkDefinition("dates", c.Description, append([]string{c.Scope}, c.Dates...))}
 	if all[0] == nil && !namesCalendar(c.Name) {
 		all[0] = Invalidf("calendar %q: would be read as dates in a job's days; choose a name such as holidays", c.Name)
 	}

@@ -18,6 +18,7 @@ type Code string
 const (
 	Invalid     Code = "invalid"     // the request can never succeed
 	NotFound    Code = "not_found"   // no such job, execution or member
+	Forbidden   Code = "forbidden"   // the caller lacks a role
 	Conflict    Code = "conflict"    // the object changed; read it and try again
 	Unavailable Code = "unavailable" // no leader now; nothing was done; try again
 	Unknown     Code = "unknown"     // it may or may not have been done; read before retrying

@@ -125,17 +125,23 @@ func (p Pause) checkCovered() error {
 		return Invalidf("missed %s: has no effect with members: their jobs run elsewhere or wait", p.Missed)
 	case len(p.Jobs) > maxPatterns:
 		return Invalidf("jobs: %d entries: must be at most %d; use patterns such as shop-*, or a scope", len(p.Jobs), maxPatterns)
-	case len(p.Members) > maxTags:
-		return Invalidf("members: %d entries: must be at most %d", len(p.Members), maxTags)
 	}
 	for _, pattern := range p.Jobs {
 		if checkName("jobs", strings.NewReplacer("*", "x", "?", "x").Replace(pattern)) != nil {
 			return Invalidf("jobs %s: expected the name of a job, in which * stands for any text and ? for one character", quoted(pattern))
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(p.Members)) {
-		if _, n, err := splitTag(p.Members[key]); n > 0 || err != nil {
-			return Invalidf("members[%s] %s: expected a tag's value without a count; a pause covers all members that match", quoted(key), quoted(p.Members[key]))
+	return checkMemberTags(p.Members)
+}
+
+// checkMemberTags checks the tags that select the members of a pause or scope.
+func checkMemberTags(tags map[string]string) error {
+	if len(tags) > maxTags {
+		return Invalidf("members: %d entries: must be at most %d", len(tags), maxTags)
+	}
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		if _, n, err := splitTag(tags[key]); n > 0 || err != nil {
+			return Invalidf("members[%s] %s: expected a tag's value without a count; it covers all members that match", quoted(key), quoted(tags[key]))
 		}
 	}
 	return nil

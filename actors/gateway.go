@@ -468,6 +468,10 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.ListNamed.GetConsistent())
 	case *orrerypb.Request_ListAudit:
 		return readKind(b.ListAudit.GetConsistent())
+	case *orrerypb.Request_ListTokens:
+		return readKind(b.ListTokens.GetConsistent())
+	case *orrerypb.Request_Identify:
+		return readKind(b.Identify.GetConsistent())
 	case nil:
 		return requestInvalid
 	}

@@ -16,8 +16,8 @@ func writeNamed(request *orrerypb.WriteNamed, config orrery.ClusterConfig) (*orr
 	pause := wire.ToPause(request.GetNamed())
 	var err error
 	switch {
-	case kind != wire.KindCalendar && kind != wire.KindPause && kind != wire.KindResource:
-		err = orrery.Invalidf("kind %q: expected calendar, pause or resource", kind)
+	case kind != wire.KindCalendar && kind != wire.KindPause && kind != wire.KindResource && kind != wire.KindScope:
+		err = orrery.Invalidf("kind %q: expected calendar, pause, resource or scope", kind)
 	case request.GetDelete():
 		command.Named, command.Delete = &orrerypb.Named{Kind: kind, Name: name}, true
 	case request.GetResume() && (kind != wire.KindPause || pause.Missed > orrery.MissedSkip):
@@ -30,6 +30,9 @@ func writeNamed(request *orrerypb.WriteNamed, config orrery.ClusterConfig) (*orr
 	case kind == wire.KindResource:
 		resource := wire.ToResource(request.GetNamed())
 		command.Named, err = wire.FromResource(resource), resource.Validate()
+	case kind == wire.KindScope:
+		scope := wire.ToScope(request.GetNamed())
+		command.Named, err = wire.FromScope(scope), scope.Validate()
 	default:
 		pause.Resumed, pause.ResumedMissed = time.Time{}, orrery.MissedDefault
 		command.Named, err = wire.FromPause(pause), pause.Validate(config)

@@ -301,7 +301,7 @@ func versionWanted(r *orrerypb.Request) bool {
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
 	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_CancelBooking,
-		*orrerypb.Request_Repair, *orrerypb.Request_Note:
+		*orrerypb.Request_Repair, *orrerypb.Request_Note, *orrerypb.Request_WriteToken:
 		return true
 	}
 	return false
@@ -339,6 +339,11 @@ func (g *Gateway) versionRead(m VersionRead) {
 	case *orrerypb.Request_CancelBackfill:
 		command.Body = &orrerypb.Command_CancelBackfill{CancelBackfill: b.CancelBackfill}
 		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_WriteToken:
+		command.Body = &orrerypb.Command_WriteToken{WriteToken: b.WriteToken}
+		if b.WriteToken.GetCreate() == nil {
+			err = g.checkRaised(command, m.Version)
+		}
 	case *orrerypb.Request_Note:
 		command.Body = &orrerypb.Command_Note{Note: b.Note}
 		err = g.checkRaised(command, m.Version)
@@ -365,7 +370,7 @@ func (g *Gateway) checkRaised(c *orrerypb.Command, version uint32) error {
 // waitsForVersion reports whether a write that creates something must wait until the state can store
 // all of it. In a new cluster, that takes less than a second.
 func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version uint32) bool {
-	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil && c.GetBook() == nil && c.GetStartBackfill() == nil {
+	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil && c.GetBook() == nil && c.GetStartBackfill() == nil && c.GetWriteToken() == nil {
 		return false
 	}
 	err := g.checkRaised(c, version)

@@ -1,6 +1,9 @@
 package proto
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -12,16 +15,17 @@ const (
 	KindCalendar = "calendar"
 	KindPause    = "pause"
 	KindResource = "resource"
+	KindScope    = "scope"
 )
 
 // FromCalendar converts a calendar to the wire.
 func FromCalendar(c orrery.Calendar) *orrerypb.Named {
-	return &orrerypb.Named{Kind: KindCalendar, Name: c.Name, Description: c.Description, Dates: c.Dates}
+	return &orrerypb.Named{Kind: KindCalendar, Name: c.Name, Description: c.Description, Scope: c.Scope, Dates: c.Dates}
 }
 
 // ToCalendar is the inverse of FromCalendar. nil is the zero value.
 func ToCalendar(w *orrerypb.Named) orrery.Calendar {
-	return orrery.Calendar{Name: w.GetName(), Description: w.GetDescription(), Dates: w.GetDates()}
+	return orrery.Calendar{Name: w.GetName(), Description: w.GetDescription(), Scope: w.GetScope(), Dates: w.GetDates()}
 }
 
 // FromResource converts a resource to the wire.
@@ -53,4 +57,49 @@ func ToPause(w *orrerypb.Named) orrery.Pause {
 		Resumed: Time(p.GetResumedNs()), ResumedMissed: orrery.Missed(narrow(p.GetResumedMissed())),
 		Jobs: p.GetJobs(), Scope: p.GetScope(), Members: p.GetMembers(), Missed: orrery.Missed(narrow(p.GetMissed())),
 	}
+}
+
+// FromScope converts the definition of a scope to the wire.
+func FromScope(s orrery.Scope) *orrerypb.Named {
+	team := &orrerypb.Scope{Members: s.Members, RunAs: s.RunAs, Secrets: s.Secrets, Notify: s.Notify, NotifyWhen: uint32(s.NotifyWhen), OwnerEmail: s.OwnerEmail}
+	for _, role := range slices.Backward(slices.Sorted(maps.Keys(s.Roles))) {
+		for _, group := range s.Roles[role] {
+			team.Roles = append(team.Roles, &orrerypb.Grant{Role: uint32(role), Group: group})
+		}
+	}
+	return &orrerypb.Named{Kind: KindScope, Name: s.Name, Description: s.Description, Team: team}
+}
+
+// ToScope is the inverse of FromScope. nil is the zero value.
+func ToScope(w *orrerypb.Named) orrery.Scope {
+	t := w.GetTeam()
+	s := orrery.Scope{
+		Name: w.GetName(), Description: w.GetDescription(), Members: t.GetMembers(), RunAs: t.GetRunAs(), Secrets: t.GetSecrets(),
+		Notify: t.GetNotify(), NotifyWhen: orrery.News(narrow(t.GetNotifyWhen())), OwnerEmail: t.GetOwnerEmail(),
+	}
+	for _, grant := range t.GetRoles() {
+		if s.Roles == nil {
+			s.Roles = map[orrery.Role][]string{}
+		}
+		role := orrery.Role(narrow(grant.GetRole()))
+		s.Roles[role] = append(s.Roles[role], grant.GetGroup())
+	}
+	return s
+}
+
+// ToRights returns the rights that grants add up to.
+func ToRights(grants []*orrerypb.Grant) orrery.Rights {
+	rights := orrery.Rights{}
+	for _, g := range grants {
+		rights[g.GetScope()] = max(rights[g.GetScope()], orrery.Role(narrow(g.GetRole())))
+	}
+	return rights
+}
+
+// ScopeOf returns the scope that a named definition belongs to, or "". A scope belongs to itself.
+func ScopeOf(w *orrerypb.Named) string {
+	if w.GetKind() == KindScope {
+		return w.GetName()
+	}
+	return cmp.Or(w.GetScope(), w.GetPause().GetScope())
 }

@@ -36,6 +36,9 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 	if refused := c.checkRaised(command); refused != nil {
 		return refused
 	}
+	if refused := c.authorize(command); refused != nil {
+		return refused
+	}
 	if refused := c.checkRevision(command); refused != nil {
 		return refused
 	}
@@ -79,6 +82,8 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.removeSecret(body.RemoveSecret)
 	case *orrerypb.Command_WriteNamed:
 		answer = c.writeNamed(body.WriteNamed)
+	case *orrerypb.Command_WriteToken:
+		answer = c.writeToken(body.WriteToken)
 	case *orrerypb.Command_Note:
 		answer = c.note()
 	case *orrerypb.Command_MoveDue:

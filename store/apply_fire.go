@@ -156,7 +156,7 @@ func (c *transaction) newExecution(j *job, cause orrery.CauseKind) *execution {
 	c.meta.LastExecution++
 	x := &execution{def: j.def, ExecutionRecord: &orrerypb.ExecutionRecord{
 		Id: c.meta.LastExecution, Uid: j.Uid, JobVersion: j.Version, JobName: j.Name,
-		Cause: uint32(cause), CreatedNs: c.at, CreatedTerm: c.s.term, Root: c.meta.LastExecution,
+		Cause: uint32(cause), CreatedNs: c.at, CreatedTerm: c.s.term, Root: c.meta.LastExecution, Scope: j.Scope,
 	}}
 	if c.raisedTo(versionPriority) && j.def != nil { // a deleted job may have none, and runs no more
 		x.Rank = rankOf(j.def.Job.Priority)

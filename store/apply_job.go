@@ -98,6 +98,9 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	j.def, j.Version = define(record, c.s.compat()), record.Version
 	record.TriggersSinceNs = c.triggersSince(j.def, former)
 	j.Disabled = record.Job.Disabled
+	if c.raisedTo(versionScopes) {
+		j.Scope = j.def.Job.Scope()
+	}
 	c.setHead(j, next)
 	j.Over = j.Over && staysOver(former, j.def)
 	if j.Disabled || j.Over {

@@ -12,15 +12,17 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Calendars, pauses and resources are named definitions: they are stored beside jobs, with versions.
-// Each has an index of its jobs: those that name it, or those that a pause holds.
+// Calendars, pauses, resources and scopes are named definitions: they are stored beside jobs, with versions.
+// Each but a scope has an index of its jobs: those that name it, or those that a pause holds.
 //
 // A change raises the state's revision, which makes pending commands outdated if they depend on
 // it, and begins a walk over the definition's jobs. Apply computes no times: the leader examines
 // these jobs in pages, and MoveDue records how far it has come.
 
 // namedKept is the maximum number of definitions of each kind.
-var namedKept = map[string]int{wire.KindCalendar: orrery.MaxCalendars, wire.KindPause: orrery.MaxPauses, wire.KindResource: orrery.MaxResources}
+var namedKept = map[string]int{
+	wire.KindCalendar: orrery.MaxCalendars, wire.KindPause: orrery.MaxPauses, wire.KindResource: orrery.MaxResources, wire.KindScope: orrery.MaxScopes,
+}
 
 // writeNamed writes or deletes a named definition. Writing what is stored changes nothing.
 func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer {
@@ -82,7 +84,7 @@ func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedReco
 		versions = slices.Delete(versions, 0, 1)
 	}
 	c.revise(named, versions)
-	c.emit(&orrerypb.Event{Kind: named.Kind + "_put", Name: named.Name, Version: record.Version})
+	c.emit(&orrerypb.Event{Kind: named.Kind + "_put", Name: named.Name, Scope: wire.ScopeOf(named), Version: record.Version})
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
@@ -90,7 +92,7 @@ func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedReco
 func (c *transaction) deleteNamed(record *orrerypb.NamedRecord, reason orrery.Reason) *orrerypb.Answer {
 	named := record.Named
 	if named.Kind != wire.KindPause {
-		view := query{c.s, c.t}.namedView(refOf(named.Kind, named.Name))
+		view := query{c.s, c.t, c.rights}.namedView(refOf(named.Kind, named.Name))
 		for _, pause := range view.Pauses {
 			view.Jobs = append(view.Jobs, "pause "+pause)
 		}
@@ -100,7 +102,7 @@ func (c *transaction) deleteNamed(record *orrerypb.NamedRecord, reason orrery.Re
 		}
 	}
 	c.revise(named, nil)
-	c.emit(&orrerypb.Event{Kind: named.Kind + "_deleted", Name: named.Name, Version: record.Version, Reason: string(reason)})
+	c.emit(&orrerypb.Event{Kind: named.Kind + "_deleted", Name: named.Name, Scope: wire.ScopeOf(named), Version: record.Version, Reason: string(reason)})
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
@@ -123,7 +125,7 @@ func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
 		if countUsers(c.t, affected) > 0 && named.Kind != wire.KindResource && !(named.Kind == wire.KindPause && c.s.knobs["hold-after-pause"]) {
 			c.t.put(walkKey(affected), number(0))
 		}
-		if len(named.Pause.GetMembers()) > 0 || len(before.current(affected).GetNamed().GetPause().GetMembers()) > 0 {
+		if named.Kind == wire.KindScope || len(named.Pause.GetMembers()) > 0 || len(before.current(affected).GetNamed().GetPause().GetMembers()) > 0 {
 			c.meta.MembersRevision = c.meta.Revision
 		}
 	}

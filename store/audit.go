@@ -43,6 +43,12 @@ const (
 	ActionDeletePause     = "delete_pause"
 	ActionPutResource     = "put_resource"
 	ActionDeleteResource  = "delete_resource"
+	ActionPutScope        = "put_scope"
+	ActionDeleteScope     = "delete_scope"
+	ActionCreateToken     = "create_token"
+	ActionRevokeToken     = "revoke_token"
+	ActionLogIn           = "log_in"
+	ActionEndLogin        = "end_login"
 	ActionCancelBooking   = "cancel_booking"
 	ActionResumePause     = "resume_pause"
 
@@ -74,12 +80,16 @@ func (c *transaction) audit(command *orrerypb.Command, answer *orrerypb.Answer) 
 	if command.Author == nil || !answer.Changed || !c.raisedTo(versionAudit) {
 		return
 	}
-	row := c.actionOf(command, answer)
-	if row == nil {
+	c.addAudit(c.actionOf(command, answer))
+}
+
+// addAudit writes a row for the current command, unless it is nil or no client requested the command.
+func (c *transaction) addAudit(row *orrerypb.AuditRecord) {
+	if row == nil || c.author == nil {
 		return
 	}
 	c.meta.LastAudit++
-	row.Id, row.AtNs, row.Author, row.Index = c.meta.LastAudit, c.at, command.Author, c.s.index
+	row.Id, row.AtNs, row.Author, row.Index = c.meta.LastAudit, c.at, c.author, c.s.index
 	c.t.put(auditKey(row.AtNs, row.Id), encode(row))
 	if c.t.kv.count(auditSpace) > auditKept {
 		c.t.del(firstKey(c.t, auditSpace))

@@ -23,6 +23,8 @@ type Catalog struct {
 	jobs, members orrery.Pauses                // the same, by whom they affect
 	unreadable    map[string]string            // why the other pauses cannot be read, by name
 	pausesUsing   map[string][]string          // names of pauses, by the ref of a calendar
+	scopes        map[string]*orrery.Scope     // by name
+	grants        map[string][]orrery.Grant    // by group
 }
 
 // namedVersion is one version of a named definition.
@@ -50,6 +52,7 @@ func NewCatalog(source *orrerypb.Catalog) *Catalog {
 	}
 	c.mergeCalendars()
 	c.parsePauses(nil)
+	c.parseScopes()
 	return c
 }
 
@@ -88,8 +91,11 @@ func (c *Catalog) with(meta *orrerypb.StateMeta, kind, name string, versions []n
 	if next.versions[ref] = versions; versions == nil {
 		delete(next.versions, ref)
 	}
-	if kind == wire.KindCalendar {
+	switch kind {
+	case wire.KindCalendar:
 		next.mergeCalendars()
+	case wire.KindScope:
+		next.parseScopes()
 	}
 	for _, affected := range c.affectedBy(ref) {
 		delete(known, affected)

@@ -122,6 +122,10 @@ func (a *checker) read() {
 			s := readRecord(a, key, value, new(orrerypb.SecretRecord), func(s *orrerypb.SecretRecord) string { return secretKey(s.Name) })
 			a.must(!s.Admin || s.Author.GetAdmin(), "secret %q is restricted to admins but was not set by one", s.Name)
 			a.secrets++
+		case tokenSpace:
+			t := readRecord(a, key, value, new(orrerypb.TokenRecord), func(t *orrerypb.TokenRecord) string { return tokenKey(t.Id) })
+			a.must(t.Id <= a.s.meta.LastToken, "token %d: its id was never issued", t.Id)
+			a.want[hashKey(t.Hash)] = number(t.Id)
 		case namedSpace:
 			readRecord(a, key, value, new(orrerypb.NamedRecord), func(r *orrerypb.NamedRecord) string { return namedKey(refOf(r.Named.Kind, r.Named.Name), r.Version) })
 		case bookingSpace:

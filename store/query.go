@@ -12,8 +12,9 @@ import (
 
 // query reads the state for one request.
 type query struct {
-	s *State
-	t *tx
+	s      *State
+	t      *tx
+	rights orrery.Rights // of the reader
 }
 
 // Answer answers read requests: get_job, list_jobs, find_jobs, list_runs, chain, count,
@@ -27,7 +28,12 @@ type query struct {
 func (s *State) Answer(req *orrerypb.Request) *orrerypb.Response {
 	r := &orrerypb.Response{Answer: &orrerypb.Answer{}, Index: s.index}
 	var err error
-	s.kv.view(func(t *tx) { err = query{s: s, t: t}.answer(req, r) })
+	s.kv.view(func(t *tx) {
+		var rights orrery.Rights
+		if rights, err = s.rightsOf(t, req.GetAuthor(), 0); err == nil {
+			err = query{s, t, rights.Within(req.GetScope())}.answer(req, r)
+		}
+	})
 	if err != nil {
 		refused := &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}
 		return &orrerypb.Response{Answer: refused, Index: s.index}
@@ -73,7 +79,13 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 		return q.named(body.ListNamed, r)
 	case *orrerypb.Request_ListAudit:
 		return q.audit(body.ListAudit, r)
+	case *orrerypb.Request_ListTokens:
+		q.tokens(body.ListTokens, r)
+		return nil
+	case *orrerypb.Request_Identify:
+		return q.identify(body.Identify.GetHash(), req.Author, r)
 	case *orrerypb.Request_Status:
+		r.Scoped = q.s.catalog.Scoped()
 		r.Paused, r.WritesPaused, r.Config = q.s.Paused(), q.s.WritesPaused(), wire.FromConfig(q.s.Config())
 		r.Version, r.Revision, r.Notifications = q.s.meta.Version, q.s.meta.Revision, uint64(q.s.kv.count(noteSpace))
 		return nil

@@ -121,7 +121,7 @@ func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
 // must not be modified.
 func (s *State) View(uid uint64) (view *orrerypb.JobView) {
 	s.kv.view(func(t *tx) {
-		seen := lazyJob{q: query{s: s, t: t}, uid: uid}
+		seen := lazyJob{q: query{s, t, everything}, uid: uid}
 		if seen.stored() != "" && seen.number(stateDeleted) == 0 {
 			view = seen.view()
 		}

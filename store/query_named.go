@@ -21,7 +21,7 @@ func (q query) named(req *orrerypb.ListNamedRequest, r *orrerypb.Response) error
 	refs := catalog.refs(req.Kind)
 	switch _, known := namedKept[req.Kind]; {
 	case !known && (req.Kind != "" || req.Name != ""):
-		return orrery.Invalidf("list: unknown kind %q, want calendar, pause or resource", req.Kind)
+		return orrery.Invalidf("list: unknown kind %q, want calendar, pause, resource or scope", req.Kind)
 	case req.Name != "":
 		if refs = []string{refOf(req.Kind, req.Name)}; catalog.current(refs[0]) == nil {
 			return orrery.Errorf(orrery.NotFound, "no %s %q", req.Kind, req.Name)

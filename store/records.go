@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"encoding/binary"
+	"encoding/hex"
 	"slices"
 	"strconv"
 
@@ -171,6 +172,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	R day/<start>                      DayCount
 //	R boot/<member>                    Boot: the last boot of its machine that was handled
 //	R secret/<name>                    SecretRecord
+//	R token/<id>                       TokenRecord
 //	R named/<ref>/<version>            NamedRecord; a ref is <kind>/<name>
 //	R walk/<ref>                       the last uid that was examined since the definition changed
 //	R book/<uid>/<key>                 Booking
@@ -179,6 +181,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  name/<name>                      uid of the job that currently has the name
 //	  edge/<parent name>/<child uid>   jobs that run after one or wait for it, while they exist
 //	  uses/<secret>/<uid>              jobs that refer to a secret, set or not, while they exist
+//	  hash/<hash>                      id of the token or login with this hash
 //	  user/<ref>/<uid>                 jobs that name a calendar or a resource, or are held by a pause
 //	  users/<ref>                      their number, unless it is 0
 //	  due/<next>/<uid>                 heads of the due times, or ends of their pauses: the scheduler's heap
@@ -213,6 +216,8 @@ const (
 	daySpace      = "day/"
 	bootSpace     = "boot/"
 	secretSpace   = "secret/"
+	tokenSpace    = "token/"
+	hashSpace     = "hash/"
 	auditSpace    = "audit/"
 	namedSpace    = "named/"
 	walkSpace     = "walk/"
@@ -290,6 +295,8 @@ func noteKey(id uint64) string          { return noteSpace + number(id) }
 func dayKey(start int64) string         { return daySpace + instant(start) }
 func bootKey(member string) string      { return bootSpace + member }
 func secretKey(name string) string      { return secretSpace + name }
+func tokenKey(id uint64) string         { return tokenSpace + number(id) }
+func hashKey(hash []byte) string        { return hashSpace + hex.EncodeToString(hash) }
 func nameKey(name string) string        { return nameSpace + name }
 
 func outboxKey(parent, child uint64) string {

@@ -157,7 +157,7 @@ func (c *transaction) beginFailurePause(j *job, x *execution) {
 	author := c.author
 	c.author = nil // not the client whose command ended the execution
 	c.putNamed(wire.FromPause(orrery.Pause{
-		Name: name, Description: fmt.Sprintf("failures in a row: %d", j.Failures), Jobs: []string{j.Name}, From: wire.Time(c.at),
+		Name: name, Description: fmt.Sprintf("failures in a row: %d", j.Failures), Jobs: []string{j.Name}, Scope: j.Scope, From: wire.Time(c.at),
 	}), former)
 	c.author, j.Failures, j.PausedAfter, x.Pause = author, 0, true, name
 }

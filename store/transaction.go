@@ -15,6 +15,7 @@ type transaction struct {
 	meta    *orrerypb.StateMeta
 	at      int64            // stamp of the current command
 	author  *orrerypb.Author // of the command; nil for internal ones
+	rights  orrery.Rights    // of that author
 	revised bool             // named definitions have changed since the command was computed
 	events  []*orrerypb.Event
 
@@ -53,7 +54,7 @@ type execution struct {
 
 func newTransaction(s *State, t *tx) *transaction {
 	return &transaction{
-		s: s, t: t, meta: s.meta,
+		s: s, t: t, meta: s.meta, rights: everything,
 		jobs: make(map[uint64]*job), executions: make(map[uint64]*execution),
 	}
 }
@@ -286,8 +287,8 @@ func (c *transaction) releaseVersion(j *job, version uint64) {
 func (x *execution) closed() bool { return x.Outcome != uint32(orrery.OutcomeNone) }
 
 // The kinds of events, a closed list. Besides the fields listed here, each event has an index, its
-// position among the events of its entry, and a stamp. An event about a job has the job, uid and
-// version, and one about an execution also its cause and its backfill.
+// position among the events of its entry, and a stamp. An event about a job has the job, uid, version
+// and scope, and one about an execution also its cause and its backfill.
 const (
 	EventJobPut      = "job_put"      // next
 	EventJobDeleted  = "job_deleted"  // reason: over, if no client requested it
@@ -306,6 +307,8 @@ const (
 	EventPauseDeleted    = "pause_deleted"    // name, version; reason: over, if no client requested it
 	EventResourcePut     = "resource_put"     // name, version
 	EventResourceDeleted = "resource_deleted" // name, version
+	EventScopePut        = "scope_put"        // name, version
+	EventScopeDeleted    = "scope_deleted"    // name, version
 	EventWatchesChanged  = "watches_changed"  // triggers on files or brokers, or secrets that they may use
 
 	EventBooked           = "booked"            // name: the key, due; reason: replaced
@@ -354,6 +357,7 @@ const (
 	EventHistoryCleared   = "history_cleared"   // count
 	EventSecretSet        = "secret_set"        // or replaced
 	EventSecretRemoved    = "secret_removed"    //
+	EventTokensRevoked    = "tokens_revoked"    // or logins: count
 
 	EventCommandPanicked = "command_panicked" // a bug: the command had no effect. reason, and its job or execution
 )
@@ -369,7 +373,7 @@ func (c *transaction) emit(e *orrerypb.Event) {
 
 // emitJob adds an event about a job.
 func (c *transaction) emitJob(j *job, e *orrerypb.Event) {
-	e.Job, e.Uid, e.Version = j.Name, j.Uid, j.Version
+	e.Job, e.Uid, e.Version, e.Scope = j.Name, j.Uid, j.Version, j.Scope
 	c.emit(e)
 }
 
@@ -377,7 +381,7 @@ func (c *transaction) emitJob(j *job, e *orrerypb.Event) {
 // under.
 func (c *transaction) emitExecution(x *execution, e *orrerypb.Event) {
 	e.Job, e.Uid, e.Version, e.Execution, e.Cause = x.JobName, x.Uid, x.JobVersion, x.Id, x.Cause
-	e.Backfill = x.Backfill
+	e.Backfill, e.Scope = x.Backfill, x.Scope
 	c.emit(e)
 }
 

@@ -81,6 +81,7 @@ const (
 	versionDates         = 6 // runs have dates; wait_for, finish_by; backfills have a record and a lane
 	versionValues        = 6 // parameters, results, repairs, pause_after
 	versionNoticeSlots   = 6 // notifications contain the outcome of each slot
+	versionScopes        = 6 // scopes can be defined, and their rights are checked; tokens and logins
 )
 
 // TooOld is the value with which Apply panics if the cluster was raised to a version that this
@@ -115,7 +116,12 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 	case *orrerypb.Command_ClearHistory:
 		return versionClearHistory
 	case *orrerypb.Command_PutSecret, *orrerypb.Command_RemoveSecret:
+		if c.GetPutSecret().GetScope() != "" {
+			return versionScopes
+		}
 		return versionSecrets
+	case *orrerypb.Command_WriteToken:
+		return versionScopes
 	case *orrerypb.Command_Note:
 		return versionAudit
 	case *orrerypb.Command_MoveDue:
@@ -237,6 +243,9 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	}
 	if former < versionSetClock && c.raisedTo(versionSetClock) && c.meta.LastAtNs > c.at {
 		c.setClock(&orrerypb.SetClock{ClockSet: c.meta.ClockSet}) // an earlier leader's clock was ahead
+	}
+	if former < versionScopes && c.raisedTo(versionScopes) {
+		c.migrateScopes()
 	}
 	if former < versionEnds && c.keepsExpired() {
 		c.migrateExpiries()

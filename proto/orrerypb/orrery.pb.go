@@ -1110,8 +1110,8 @@ func (x *Processor) GetConfig() map[string]string {
 	return nil
 }
 
-// Named is a definition that is stored beside jobs: a calendar, a pause or a resource. Each kind has
-// its own names. Version 6.
+// Named is a definition that is stored beside jobs: a calendar, a pause, a resource or a scope. Each
+// kind has its own names. Version 6.
 type Named struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // one of the Kind constants of package proto
@@ -1120,6 +1120,8 @@ type Named struct {
 	Dates         []string               `protobuf:"bytes,4,rep,name=dates,proto3" json:"dates,omitempty"` // of a calendar
 	Pause         *Pause                 `protobuf:"bytes,5,opt,name=pause,proto3" json:"pause,omitempty"`
 	Capacity      int64                  `protobuf:"varint,6,opt,name=capacity,proto3" json:"capacity,omitempty"` // of a resource
+	Scope         string                 `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`        // of a calendar
+	Team          *Scope                 `protobuf:"bytes,8,opt,name=team,proto3" json:"team,omitempty"`          // of the kind scope
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1196,6 +1198,174 @@ func (x *Named) GetCapacity() int64 {
 	return 0
 }
 
+func (x *Named) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Named) GetTeam() *Scope {
+	if x != nil {
+		return x.Team
+	}
+	return nil
+}
+
+// Scope mirrors orrery.Scope.
+type Scope struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Members       map[string]string      `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	RunAs         []string               `protobuf:"bytes,2,rep,name=run_as,json=runAs,proto3" json:"run_as,omitempty"`
+	Secrets       []string               `protobuf:"bytes,3,rep,name=secrets,proto3" json:"secrets,omitempty"`
+	Roles         []*Grant               `protobuf:"bytes,4,rep,name=roles,proto3" json:"roles,omitempty"` // highest first; without their scope
+	Notify        []string               `protobuf:"bytes,5,rep,name=notify,proto3" json:"notify,omitempty"`
+	NotifyWhen    uint32                 `protobuf:"varint,6,opt,name=notify_when,json=notifyWhen,proto3" json:"notify_when,omitempty"` // orrery.News
+	OwnerEmail    string                 `protobuf:"bytes,7,opt,name=owner_email,json=ownerEmail,proto3" json:"owner_email,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Scope) Reset() {
+	*x = Scope{}
+	mi := &file_orrery_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Scope) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Scope) ProtoMessage() {}
+
+func (x *Scope) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Scope.ProtoReflect.Descriptor instead.
+func (*Scope) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Scope) GetMembers() map[string]string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *Scope) GetRunAs() []string {
+	if x != nil {
+		return x.RunAs
+	}
+	return nil
+}
+
+func (x *Scope) GetSecrets() []string {
+	if x != nil {
+		return x.Secrets
+	}
+	return nil
+}
+
+func (x *Scope) GetRoles() []*Grant {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *Scope) GetNotify() []string {
+	if x != nil {
+		return x.Notify
+	}
+	return nil
+}
+
+func (x *Scope) GetNotifyWhen() uint32 {
+	if x != nil {
+		return x.NotifyWhen
+	}
+	return 0
+}
+
+func (x *Scope) GetOwnerEmail() string {
+	if x != nil {
+		return x.OwnerEmail
+	}
+	return ""
+}
+
+// Grant mirrors orrery.Grant.
+type Grant struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Scope         string                 `protobuf:"bytes,1,opt,name=scope,proto3" json:"scope,omitempty"`
+	Role          uint32                 `protobuf:"varint,2,opt,name=role,proto3" json:"role,omitempty"`
+	Group         string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"` // "": it is the role of a token
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Grant) Reset() {
+	*x = Grant{}
+	mi := &file_orrery_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Grant) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Grant) ProtoMessage() {}
+
+func (x *Grant) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Grant.ProtoReflect.Descriptor instead.
+func (*Grant) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Grant) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Grant) GetRole() uint32 {
+	if x != nil {
+		return x.Role
+	}
+	return 0
+}
+
+func (x *Grant) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
 // Pause mirrors orrery.Pause.
 type Pause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1217,7 +1387,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1229,7 +1399,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1242,7 +1412,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{12}
+	return file_orrery_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Pause) GetSchedule() string {
@@ -1352,7 +1522,7 @@ type ClusterConfig struct {
 
 func (x *ClusterConfig) Reset() {
 	*x = ClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1364,7 +1534,7 @@ func (x *ClusterConfig) String() string {
 func (*ClusterConfig) ProtoMessage() {}
 
 func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1377,7 +1547,7 @@ func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterConfig.ProtoReflect.Descriptor instead.
 func (*ClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{13}
+	return file_orrery_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ClusterConfig) GetZone() string {
@@ -1493,7 +1663,7 @@ type Decision struct {
 
 func (x *Decision) Reset() {
 	*x = Decision{}
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1505,7 +1675,7 @@ func (x *Decision) String() string {
 func (*Decision) ProtoMessage() {}
 
 func (x *Decision) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1518,7 +1688,7 @@ func (x *Decision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Decision.ProtoReflect.Descriptor instead.
 func (*Decision) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{14}
+	return file_orrery_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Decision) GetDueNs() int64 {
@@ -1581,7 +1751,7 @@ type FireTime struct {
 
 func (x *FireTime) Reset() {
 	*x = FireTime{}
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1593,7 +1763,7 @@ func (x *FireTime) String() string {
 func (*FireTime) ProtoMessage() {}
 
 func (x *FireTime) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1606,7 +1776,7 @@ func (x *FireTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireTime.ProtoReflect.Descriptor instead.
 func (*FireTime) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{15}
+	return file_orrery_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FireTime) GetDueNs() int64 {
@@ -1646,7 +1816,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1828,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1841,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{16}
+	return file_orrery_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Result) GetSucceeded() bool {
@@ -1742,7 +1912,7 @@ type AttemptRef struct {
 
 func (x *AttemptRef) Reset() {
 	*x = AttemptRef{}
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1754,7 +1924,7 @@ func (x *AttemptRef) String() string {
 func (*AttemptRef) ProtoMessage() {}
 
 func (x *AttemptRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1767,7 +1937,7 @@ func (x *AttemptRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRef.ProtoReflect.Descriptor instead.
 func (*AttemptRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{17}
+	return file_orrery_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AttemptRef) GetExecution() uint64 {
@@ -1812,7 +1982,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1824,7 +1994,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +2007,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{18}
+	return file_orrery_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Entry) GetNeedsVersion() uint32 {
@@ -1880,7 +2050,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +2062,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +2075,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{19}
+	return file_orrery_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Ticket) GetMember() string {
@@ -1969,6 +2139,7 @@ type Command struct {
 	//	*Command_Book
 	//	*Command_CancelBooking
 	//	*Command_Repair
+	//	*Command_WriteToken
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1976,7 +2147,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2159,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2172,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{20}
+	return file_orrery_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Command) GetRequestId() string {
@@ -2307,6 +2478,15 @@ func (x *Command) GetRepair() *Repair {
 	return nil
 }
 
+func (x *Command) GetWriteToken() *WriteToken {
+	if x != nil {
+		if x, ok := x.Body.(*Command_WriteToken); ok {
+			return x.WriteToken
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2427,6 +2607,10 @@ type Command_Repair struct {
 	Repair *Repair `protobuf:"bytes,45,opt,name=repair,proto3,oneof"`
 }
 
+type Command_WriteToken struct {
+	WriteToken *WriteToken `protobuf:"bytes,50,opt,name=write_token,json=writeToken,proto3,oneof"`
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -2485,20 +2669,26 @@ func (*Command_CancelBooking) isCommand_Body() {}
 
 func (*Command_Repair) isCommand_Body() {}
 
-// Author is the client that requested a write, as reported by the member that received it.
+func (*Command_WriteToken) isCommand_Body() {}
+
+// Author is the client that made a request, as reported by the member that received it.
 type Author struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Who           string                 `protobuf:"bytes,1,opt,name=who,proto3" json:"who,omitempty"`       // the name of the token; anonymous if the cluster has no tokens
+	Who           string                 `protobuf:"bytes,1,opt,name=who,proto3" json:"who,omitempty"`       // the name of the token or person; anonymous if the cluster has no tokens
 	From          string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`     // the client's address
 	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"` // that received the request
-	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`  // has the admin scope
+	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`  // has the role admin in the whole cluster
+	Way           string                 `protobuf:"bytes,5,opt,name=way,proto3" json:"way,omitempty"`       // version 6, as are the following: one of the Way constants of package store; "": an older member has authorized it
+	Token         uint64                 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`  // the id of its token or login
+	Role          uint32                 `protobuf:"varint,7,opt,name=role,proto3" json:"role,omitempty"`    // in the whole cluster, of a token of the configuration
+	Groups        []string               `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"` // of a person behind a proxy; not stored
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Author) Reset() {
 	*x = Author{}
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +2700,7 @@ func (x *Author) String() string {
 func (*Author) ProtoMessage() {}
 
 func (x *Author) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +2713,7 @@ func (x *Author) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Author.ProtoReflect.Descriptor instead.
 func (*Author) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{21}
+	return file_orrery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Author) GetWho() string {
@@ -2554,6 +2744,34 @@ func (x *Author) GetAdmin() bool {
 	return false
 }
 
+func (x *Author) GetWay() string {
+	if x != nil {
+		return x.Way
+	}
+	return ""
+}
+
+func (x *Author) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *Author) GetRole() uint32 {
+	if x != nil {
+		return x.Role
+	}
+	return 0
+}
+
+func (x *Author) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
 // JobBase is the version of a job that the leader computed a write from; uid 0: the job did not
 // exist. The write applies only if this is still current, and settle starts at the job's head.
 // Otherwise, unless check_version reports a conflict, the answer is unavailable and is not stored
@@ -2568,7 +2786,7 @@ type JobBase struct {
 
 func (x *JobBase) Reset() {
 	*x = JobBase{}
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2580,7 +2798,7 @@ func (x *JobBase) String() string {
 func (*JobBase) ProtoMessage() {}
 
 func (x *JobBase) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2593,7 +2811,7 @@ func (x *JobBase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBase.ProtoReflect.Descriptor instead.
 func (*JobBase) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{22}
+	return file_orrery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *JobBase) GetUid() uint64 {
@@ -2626,7 +2844,7 @@ type PutJob struct {
 
 func (x *PutJob) Reset() {
 	*x = PutJob{}
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2638,7 +2856,7 @@ func (x *PutJob) String() string {
 func (*PutJob) ProtoMessage() {}
 
 func (x *PutJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2651,7 +2869,7 @@ func (x *PutJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJob.ProtoReflect.Descriptor instead.
 func (*PutJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{23}
+	return file_orrery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PutJob) GetJob() *Job {
@@ -2723,7 +2941,7 @@ type WriteNamed struct {
 
 func (x *WriteNamed) Reset() {
 	*x = WriteNamed{}
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2735,7 +2953,7 @@ func (x *WriteNamed) String() string {
 func (*WriteNamed) ProtoMessage() {}
 
 func (x *WriteNamed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2748,7 +2966,7 @@ func (x *WriteNamed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteNamed.ProtoReflect.Descriptor instead.
 func (*WriteNamed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{24}
+	return file_orrery_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *WriteNamed) GetNamed() *Named {
@@ -2791,7 +3009,7 @@ type WriteJobs struct {
 
 func (x *WriteJobs) Reset() {
 	*x = WriteJobs{}
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2803,7 +3021,7 @@ func (x *WriteJobs) String() string {
 func (*WriteJobs) ProtoMessage() {}
 
 func (x *WriteJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2816,7 +3034,7 @@ func (x *WriteJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobs.ProtoReflect.Descriptor instead.
 func (*WriteJobs) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{25}
+	return file_orrery_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WriteJobs) GetPuts() []*PutJob {
@@ -2853,7 +3071,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +3083,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +3096,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{26}
+	return file_orrery_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Tally) GetSuccesses() uint64 {
@@ -2921,7 +3139,7 @@ type DeleteJob struct {
 
 func (x *DeleteJob) Reset() {
 	*x = DeleteJob{}
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2933,7 +3151,7 @@ func (x *DeleteJob) String() string {
 func (*DeleteJob) ProtoMessage() {}
 
 func (x *DeleteJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2946,7 +3164,7 @@ func (x *DeleteJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJob.ProtoReflect.Descriptor instead.
 func (*DeleteJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{27}
+	return file_orrery_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeleteJob) GetName() string {
@@ -2991,7 +3209,7 @@ type SetEnabled struct {
 
 func (x *SetEnabled) Reset() {
 	*x = SetEnabled{}
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3003,7 +3221,7 @@ func (x *SetEnabled) String() string {
 func (*SetEnabled) ProtoMessage() {}
 
 func (x *SetEnabled) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3016,7 +3234,7 @@ func (x *SetEnabled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabled.ProtoReflect.Descriptor instead.
 func (*SetEnabled) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{28}
+	return file_orrery_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SetEnabled) GetName() string {
@@ -3070,7 +3288,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3082,7 +3300,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3095,7 +3313,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{29}
+	return file_orrery_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Fire) GetItems() []*FireItem {
@@ -3120,7 +3338,7 @@ type FireItem struct {
 
 func (x *FireItem) Reset() {
 	*x = FireItem{}
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3132,7 +3350,7 @@ func (x *FireItem) String() string {
 func (*FireItem) ProtoMessage() {}
 
 func (x *FireItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3145,7 +3363,7 @@ func (x *FireItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireItem.ProtoReflect.Descriptor instead.
 func (*FireItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{30}
+	return file_orrery_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FireItem) GetUid() uint64 {
@@ -3194,7 +3412,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3206,7 +3424,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3219,7 +3437,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{31}
+	return file_orrery_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Place) GetMember() string {
@@ -3252,7 +3470,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3264,7 +3482,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3277,7 +3495,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{32}
+	return file_orrery_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Trigger) GetCause() isTrigger_Cause {
@@ -3364,7 +3582,7 @@ type Boot struct {
 
 func (x *Boot) Reset() {
 	*x = Boot{}
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3376,7 +3594,7 @@ func (x *Boot) String() string {
 func (*Boot) ProtoMessage() {}
 
 func (x *Boot) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3389,7 +3607,7 @@ func (x *Boot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boot.ProtoReflect.Descriptor instead.
 func (*Boot) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{33}
+	return file_orrery_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Boot) GetPlace() *Place {
@@ -3432,7 +3650,7 @@ type Manual struct {
 
 func (x *Manual) Reset() {
 	*x = Manual{}
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3444,7 +3662,7 @@ func (x *Manual) String() string {
 func (*Manual) ProtoMessage() {}
 
 func (x *Manual) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3457,7 +3675,7 @@ func (x *Manual) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manual.ProtoReflect.Descriptor instead.
 func (*Manual) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{34}
+	return file_orrery_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Manual) GetJob() string {
@@ -3501,7 +3719,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3513,7 +3731,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3526,7 +3744,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{35}
+	return file_orrery_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Backfill) GetJob() string {
@@ -3568,7 +3786,7 @@ type StartBackfill struct {
 
 func (x *StartBackfill) Reset() {
 	*x = StartBackfill{}
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3580,7 +3798,7 @@ func (x *StartBackfill) String() string {
 func (*StartBackfill) ProtoMessage() {}
 
 func (x *StartBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3593,7 +3811,7 @@ func (x *StartBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfill.ProtoReflect.Descriptor instead.
 func (*StartBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{36}
+	return file_orrery_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *StartBackfill) GetJobs() []*Backfill {
@@ -3621,7 +3839,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3633,7 +3851,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3646,7 +3864,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{37}
+	return file_orrery_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CancelBackfill) GetId() uint64 {
@@ -3675,7 +3893,7 @@ type Repair struct {
 
 func (x *Repair) Reset() {
 	*x = Repair{}
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3687,7 +3905,7 @@ func (x *Repair) String() string {
 func (*Repair) ProtoMessage() {}
 
 func (x *Repair) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3700,7 +3918,7 @@ func (x *Repair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repair.ProtoReflect.Descriptor instead.
 func (*Repair) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{38}
+	return file_orrery_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Repair) GetExecution() uint64 {
@@ -3738,7 +3956,7 @@ type CheckFinish struct {
 
 func (x *CheckFinish) Reset() {
 	*x = CheckFinish{}
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3750,7 +3968,7 @@ func (x *CheckFinish) String() string {
 func (*CheckFinish) ProtoMessage() {}
 
 func (x *CheckFinish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3763,7 +3981,7 @@ func (x *CheckFinish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFinish.ProtoReflect.Descriptor instead.
 func (*CheckFinish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{39}
+	return file_orrery_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CheckFinish) GetUid() uint64 {
@@ -3807,7 +4025,7 @@ type Book struct {
 
 func (x *Book) Reset() {
 	*x = Book{}
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3819,7 +4037,7 @@ func (x *Book) String() string {
 func (*Book) ProtoMessage() {}
 
 func (x *Book) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3832,7 +4050,7 @@ func (x *Book) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Book.ProtoReflect.Descriptor instead.
 func (*Book) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{40}
+	return file_orrery_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Book) GetRequest() *BookRequest {
@@ -3874,7 +4092,7 @@ type CancelBooking struct {
 
 func (x *CancelBooking) Reset() {
 	*x = CancelBooking{}
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3886,7 +4104,7 @@ func (x *CancelBooking) String() string {
 func (*CancelBooking) ProtoMessage() {}
 
 func (x *CancelBooking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3899,7 +4117,7 @@ func (x *CancelBooking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBooking.ProtoReflect.Descriptor instead.
 func (*CancelBooking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{41}
+	return file_orrery_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CancelBooking) GetJob() string {
@@ -3928,7 +4146,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3940,7 +4158,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3953,7 +4171,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{42}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -3981,7 +4199,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3993,7 +4211,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4006,7 +4224,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -4027,7 +4245,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4039,7 +4257,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4052,7 +4270,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -4087,7 +4305,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4099,7 +4317,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4112,7 +4330,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -4145,7 +4363,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4157,7 +4375,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4170,7 +4388,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -4190,7 +4408,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4202,7 +4420,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4215,7 +4433,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -4241,7 +4459,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4253,7 +4471,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4266,7 +4484,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -4287,7 +4505,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4299,7 +4517,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4312,7 +4530,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -4347,7 +4565,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4359,7 +4577,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4372,7 +4590,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -4408,7 +4626,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4420,7 +4638,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4433,7 +4651,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -4516,7 +4734,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4528,7 +4746,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4541,7 +4759,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -4568,7 +4786,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4580,7 +4798,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4593,7 +4811,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -4612,7 +4830,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4842,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4855,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -4658,7 +4876,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4670,7 +4888,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4683,7 +4901,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -4716,7 +4934,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4728,7 +4946,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4741,7 +4959,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -4762,7 +4980,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4774,7 +4992,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4787,7 +5005,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -4803,13 +5021,14 @@ type PutSecret struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Sealed        []byte                 `protobuf:"bytes,2,opt,name=sealed,proto3" json:"sealed,omitempty"` // the encrypted value; only members can decrypt it
 	Admin         bool                   `protobuf:"varint,3,opt,name=admin,proto3" json:"admin,omitempty"`  // only for jobs that an admin wrote
+	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`   // version 6; "": the one that it has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4821,7 +5040,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4834,7 +5053,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PutSecret) GetName() string {
@@ -4858,6 +5077,13 @@ func (x *PutSecret) GetAdmin() bool {
 	return false
 }
 
+func (x *PutSecret) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 type RemoveSecret struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -4868,7 +5094,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4880,7 +5106,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4893,7 +5119,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -4910,18 +5136,134 @@ func (x *RemoveSecret) GetForce() bool {
 	return false
 }
 
+// WriteToken creates a token or login, notes its use, or revokes some.
+type WriteToken struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Change:
+	//
+	//	*WriteToken_Create
+	//	*WriteToken_Used
+	//	*WriteToken_Revoke
+	//	*WriteToken_RevokeBy
+	Change        isWriteToken_Change `protobuf_oneof:"change"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteToken) Reset() {
+	*x = WriteToken{}
+	mi := &file_orrery_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteToken) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteToken) ProtoMessage() {}
+
+func (x *WriteToken) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
+func (*WriteToken) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *WriteToken) GetChange() isWriteToken_Change {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *WriteToken) GetCreate() *TokenRecord {
+	if x != nil {
+		if x, ok := x.Change.(*WriteToken_Create); ok {
+			return x.Create
+		}
+	}
+	return nil
+}
+
+func (x *WriteToken) GetUsed() uint64 {
+	if x != nil {
+		if x, ok := x.Change.(*WriteToken_Used); ok {
+			return x.Used
+		}
+	}
+	return 0
+}
+
+func (x *WriteToken) GetRevoke() uint64 {
+	if x != nil {
+		if x, ok := x.Change.(*WriteToken_Revoke); ok {
+			return x.Revoke
+		}
+	}
+	return 0
+}
+
+func (x *WriteToken) GetRevokeBy() string {
+	if x != nil {
+		if x, ok := x.Change.(*WriteToken_RevokeBy); ok {
+			return x.RevokeBy
+		}
+	}
+	return ""
+}
+
+type isWriteToken_Change interface {
+	isWriteToken_Change()
+}
+
+type WriteToken_Create struct {
+	Create *TokenRecord `protobuf:"bytes,1,opt,name=create,proto3,oneof"` // the state sets id, created_ns and author
+}
+
+type WriteToken_Used struct {
+	Used uint64 `protobuf:"varint,2,opt,name=used,proto3,oneof"` // an id
+}
+
+type WriteToken_Revoke struct {
+	Revoke uint64 `protobuf:"varint,3,opt,name=revoke,proto3,oneof"` // an id
+}
+
+type WriteToken_RevokeBy struct {
+	RevokeBy string `protobuf:"bytes,4,opt,name=revoke_by,json=revokeBy,proto3,oneof"` // a person or token: all that it has created, and its logins
+}
+
+func (*WriteToken_Create) isWriteToken_Change() {}
+
+func (*WriteToken_Used) isWriteToken_Change() {}
+
+func (*WriteToken_Revoke) isWriteToken_Change() {}
+
+func (*WriteToken_RevokeBy) isWriteToken_Change() {}
+
 // Note adds an audit row for an action that does not change the state, before it is carried out.
 type Note struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Action        string                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
 	About         string                 `protobuf:"bytes,2,opt,name=about,proto3" json:"about,omitempty"` // the affected member or server; "": the cluster
+	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"` // version 6: of the job of a test run
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4933,7 +5275,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4946,7 +5288,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Note) GetAction() string {
@@ -4959,6 +5301,13 @@ func (x *Note) GetAction() string {
 func (x *Note) GetAbout() string {
 	if x != nil {
 		return x.About
+	}
+	return ""
+}
+
+func (x *Note) GetScope() string {
+	if x != nil {
+		return x.Scope
 	}
 	return ""
 }
@@ -4978,7 +5327,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4990,7 +5339,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5003,7 +5352,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -5056,7 +5405,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5068,7 +5417,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5081,7 +5430,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -5139,7 +5488,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5151,7 +5500,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5164,7 +5513,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -5191,7 +5540,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5552,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5565,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -5241,13 +5590,14 @@ type Answer struct {
 	Memo          []byte                 `protobuf:"bytes,10,opt,name=memo,proto3" json:"memo,omitempty"`                                     // WriteJobs
 	Key           string                 `protobuf:"bytes,11,opt,name=key,proto3" json:"key,omitempty"`                                       // Book: of the booking
 	NoRoom        bool                   `protobuf:"varint,12,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`                  // Book: it was refused because it could not start at once
+	Tokens        []uint64               `protobuf:"varint,13,rep,packed,name=tokens,proto3" json:"tokens,omitempty"`                         // WriteToken: those that were created or revoked
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5259,7 +5609,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5272,7 +5622,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Answer) GetCode() string {
@@ -5359,6 +5709,13 @@ func (x *Answer) GetNoRoom() bool {
 	return false
 }
 
+func (x *Answer) GetTokens() []uint64 {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
+}
+
 type StateMeta struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Version           uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of Apply, raised by RaiseVersion
@@ -5382,18 +5739,19 @@ type StateMeta struct {
 	ZoneSet           uint64                 `protobuf:"varint,19,opt,name=zone_set,json=zoneSet,proto3" json:"zone_set,omitempty"`                                   // version 4: index of the entry that set the cluster's zone; 0: set before version 4
 	ClockSet          uint64                 `protobuf:"varint,20,opt,name=clock_set,json=clockSet,proto3" json:"clock_set,omitempty"`                                // version 6: index of the last entry with a SetClock; 0: none
 	Revision          uint64                 `protobuf:"varint,21,opt,name=revision,proto3" json:"revision,omitempty"`                                                // version 6: grows when named definitions or their meaning change; 0: there never was one
-	MembersRevision   uint64                 `protobuf:"varint,22,opt,name=members_revision,json=membersRevision,proto3" json:"members_revision,omitempty"`           // version 6: the last revision that affected a pause of members
+	MembersRevision   uint64                 `protobuf:"varint,22,opt,name=members_revision,json=membersRevision,proto3" json:"members_revision,omitempty"`           // version 6: the last revision that affected a scope, or a pause of members
 	BookingBytes      uint64                 `protobuf:"varint,23,opt,name=booking_bytes,json=bookingBytes,proto3" json:"booking_bytes,omitempty"`                    // version 6: the estimated memory of all bookings
 	FinishChecks      uint64                 `protobuf:"varint,26,opt,name=finish_checks,json=finishChecks,proto3" json:"finish_checks,omitempty"`                    // version 6: number of jobs that have one
 	Awaiting          uint64                 `protobuf:"varint,27,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                                // version 6: the sum of that of all jobs, as is the following
 	BackfillsWaiting  uint64                 `protobuf:"varint,28,opt,name=backfills_waiting,json=backfillsWaiting,proto3" json:"backfills_waiting,omitempty"`
+	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"` // version 6
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5405,7 +5763,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5418,7 +5776,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -5603,6 +5961,13 @@ func (x *StateMeta) GetBackfillsWaiting() uint64 {
 	return 0
 }
 
+func (x *StateMeta) GetLastToken() uint64 {
+	if x != nil {
+		return x.LastToken
+	}
+	return 0
+}
+
 // JobRecord is one version of a job; it never changes.
 type JobRecord struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -5622,7 +5987,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5634,7 +5999,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5647,7 +6012,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -5773,13 +6138,14 @@ type JobState struct {
 	BookedNs         int64                  `protobuf:"varint,55,opt,name=booked_ns,json=bookedNs,proto3" json:"booked_ns,omitempty"`               // the time of the first booking that waits; 0: none
 	BookedWakeNs     int64                  `protobuf:"varint,56,opt,name=booked_wake_ns,json=bookedWakeNs,proto3" json:"booked_wake_ns,omitempty"` // when that can start or be skipped; 0: not until something changes
 	SpentNs          int64                  `protobuf:"varint,57,opt,name=spent_ns,json=spentNs,proto3" json:"spent_ns,omitempty"`                  // since when the oldest done booking has been done; 1: the job is deleted and has bookings
+	Scope            string                 `protobuf:"bytes,60,opt,name=scope,proto3" json:"scope,omitempty"`                                      // of its current version
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5791,7 +6157,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5804,7 +6170,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -6157,6 +6523,13 @@ func (x *JobState) GetSpentNs() int64 {
 	return 0
 }
 
+func (x *JobState) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // FinishCheck is the promise that a job's finish_by makes next, and when to check it. Version 6.
 type FinishCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6172,7 +6545,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6184,7 +6557,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6197,7 +6570,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -6260,7 +6633,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6272,7 +6645,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6285,7 +6658,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Forecast) GetJob() string {
@@ -6364,7 +6737,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6376,7 +6749,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6389,7 +6762,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -6445,7 +6818,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6457,7 +6830,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6470,7 +6843,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -6553,7 +6926,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6565,7 +6938,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6578,7 +6951,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -6648,7 +7021,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6660,7 +7033,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6673,7 +7046,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -6741,13 +7114,14 @@ type ExecutionRecord struct {
 	Carried       map[string]*Values     `protobuf:"bytes,53,rep,name=carried,proto3" json:"carried,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of a repair: the results of the members that had succeeded
 	Marked        bool                   `protobuf:"varint,54,opt,name=marked,proto3" json:"marked,omitempty"`                                                                            // a repair that was marked as done, and did not run
 	Results       map[string]string      `protobuf:"bytes,55,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with marked
+	Scope         string                 `protobuf:"bytes,60,opt,name=scope,proto3" json:"scope,omitempty"`                                                                               // of its job when it fired
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6759,7 +7133,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6772,7 +7146,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -7118,6 +7492,13 @@ func (x *ExecutionRecord) GetResults() map[string]string {
 	return nil
 }
 
+func (x *ExecutionRecord) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7132,7 +7513,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7144,7 +7525,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7157,7 +7538,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -7211,7 +7592,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7223,7 +7604,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7236,7 +7617,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Parent) GetJob() string {
@@ -7306,7 +7687,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7318,7 +7699,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7331,7 +7712,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -7421,7 +7802,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7433,7 +7814,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7446,7 +7827,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -7528,7 +7909,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7540,7 +7921,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7553,7 +7934,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -7622,7 +8003,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7634,7 +8015,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7647,7 +8028,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -7712,7 +8093,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7724,7 +8105,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7737,7 +8118,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -7801,7 +8182,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7813,7 +8194,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7826,7 +8207,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -7946,7 +8327,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7958,7 +8339,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7971,7 +8352,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -8003,13 +8384,14 @@ type SecretRecord struct {
 	Admin         bool                   `protobuf:"varint,3,opt,name=admin,proto3" json:"admin,omitempty"` // only for jobs that an admin wrote
 	SetNs         int64                  `protobuf:"varint,4,opt,name=set_ns,json=setNs,proto3" json:"set_ns,omitempty"`
 	Author        *Author                `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
+	Scope         string                 `protobuf:"bytes,6,opt,name=scope,proto3" json:"scope,omitempty"` // version 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8021,7 +8403,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8034,7 +8416,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -8072,6 +8454,138 @@ func (x *SecretRecord) GetAuthor() *Author {
 	return nil
 }
 
+func (x *SecretRecord) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+// TokenRecord is a token with a role in one scope, or the login of a person. Version 6.
+type TokenRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`   // SHA-256 of the token; never passed on to clients
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`   // unique in its scope; of a login, the person
+	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"` // "": it is a login
+	Role          uint32                 `protobuf:"varint,5,opt,name=role,proto3" json:"role,omitempty"`
+	Proxy         bool                   `protobuf:"varint,6,opt,name=proxy,proto3" json:"proxy,omitempty"`  // it vouches for people; its role is admin in the whole cluster
+	Groups        []string               `protobuf:"bytes,7,rep,name=groups,proto3" json:"groups,omitempty"` // of a login, with the person's email address if that is verified
+	ExpiresNs     int64                  `protobuf:"varint,8,opt,name=expires_ns,json=expiresNs,proto3" json:"expires_ns,omitempty"`
+	CreatedNs     int64                  `protobuf:"varint,9,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
+	UsedNs        int64                  `protobuf:"varint,10,opt,name=used_ns,json=usedNs,proto3" json:"used_ns,omitempty"` // the start of the day, UTC, of its last use
+	Author        *Author                `protobuf:"bytes,11,opt,name=author,proto3" json:"author,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TokenRecord) Reset() {
+	*x = TokenRecord{}
+	mi := &file_orrery_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TokenRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TokenRecord) ProtoMessage() {}
+
+func (x *TokenRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
+func (*TokenRecord) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *TokenRecord) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *TokenRecord) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *TokenRecord) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TokenRecord) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *TokenRecord) GetRole() uint32 {
+	if x != nil {
+		return x.Role
+	}
+	return 0
+}
+
+func (x *TokenRecord) GetProxy() bool {
+	if x != nil {
+		return x.Proxy
+	}
+	return false
+}
+
+func (x *TokenRecord) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *TokenRecord) GetExpiresNs() int64 {
+	if x != nil {
+		return x.ExpiresNs
+	}
+	return 0
+}
+
+func (x *TokenRecord) GetCreatedNs() int64 {
+	if x != nil {
+		return x.CreatedNs
+	}
+	return 0
+}
+
+func (x *TokenRecord) GetUsedNs() int64 {
+	if x != nil {
+		return x.UsedNs
+	}
+	return 0
+}
+
+func (x *TokenRecord) GetAuthor() *Author {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
 // Booking asks for one run of a job. Version 6.
 type Booking struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8092,7 +8606,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8104,7 +8618,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8117,7 +8631,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Booking) GetKey() string {
@@ -8211,7 +8725,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8223,7 +8737,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8236,7 +8750,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -8287,7 +8801,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8299,7 +8813,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8312,7 +8826,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -8356,13 +8870,14 @@ type AuditRecord struct {
 	Execution     uint64                 `protobuf:"varint,7,opt,name=execution,proto3" json:"execution,omitempty"` // that was run or cancelled
 	About         string                 `protobuf:"bytes,8,opt,name=about,proto3" json:"about,omitempty"`          // the affected secret, calendar, pause, member or server
 	Index         uint64                 `protobuf:"varint,9,opt,name=index,proto3" json:"index,omitempty"`
+	Scope         string                 `protobuf:"bytes,10,opt,name=scope,proto3" json:"scope,omitempty"` // version 6: of what was changed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8374,7 +8889,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8387,7 +8902,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -8453,6 +8968,13 @@ func (x *AuditRecord) GetIndex() uint64 {
 	return 0
 }
 
+func (x *AuditRecord) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // SnapshotHeader opens a snapshot; SnapshotChunks follow, then a SnapshotTrailer.
 // Each is preceded by its length as a varint and its kind as a byte, and followed by
 // the CRC-32C of all three.
@@ -8467,7 +8989,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8479,7 +9001,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8492,7 +9014,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -8528,7 +9050,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8540,7 +9062,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8553,7 +9075,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -8580,7 +9102,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8592,7 +9114,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8605,7 +9127,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -8655,13 +9177,14 @@ type Event struct {
 	Date          int32                  `protobuf:"varint,30,opt,name=date,proto3" json:"date,omitempty"`         // version 6: of the execution or promise
 	Backfill      uint64                 `protobuf:"varint,31,opt,name=backfill,proto3" json:"backfill,omitempty"` // version 6
 	Repairs       uint64                 `protobuf:"varint,37,opt,name=repairs,proto3" json:"repairs,omitempty"`   // execution_created
+	Scope         string                 `protobuf:"bytes,40,opt,name=scope,proto3" json:"scope,omitempty"`        // version 6: of its job, execution, definition or secret
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8673,7 +9196,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8686,7 +9209,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -8892,6 +9415,13 @@ func (x *Event) GetRepairs() uint64 {
 	return 0
 }
 
+func (x *Event) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // Envelope carries one message from an actor of a member to an actor of another.
 type Envelope struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -8908,7 +9438,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8920,7 +9450,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8933,7 +9463,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -9017,7 +9547,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9029,7 +9559,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9042,7 +9572,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -9204,7 +9734,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9216,7 +9746,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9229,7 +9759,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -9267,7 +9797,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9279,7 +9809,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9292,7 +9822,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -9377,7 +9907,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9389,7 +9919,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9402,7 +9932,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -9435,7 +9965,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9447,7 +9977,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9460,7 +9990,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -9523,7 +10053,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9535,7 +10065,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9548,7 +10078,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -9577,7 +10107,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9589,7 +10119,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9602,7 +10132,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -9630,7 +10160,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9642,7 +10172,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9655,7 +10185,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -9706,7 +10236,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9718,7 +10248,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9731,7 +10261,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -9901,7 +10431,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9913,7 +10443,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9926,7 +10456,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -9972,7 +10502,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9984,7 +10514,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9997,7 +10527,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -10048,7 +10578,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10060,7 +10590,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10073,7 +10603,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -10117,7 +10647,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10129,7 +10659,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10142,7 +10672,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -10179,7 +10709,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10191,7 +10721,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10204,7 +10734,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -10245,7 +10775,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10257,7 +10787,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10270,7 +10800,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -10297,7 +10827,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10309,7 +10839,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10322,7 +10852,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -10378,7 +10908,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10390,7 +10920,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10403,7 +10933,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -10432,7 +10962,8 @@ type Request struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	RequestId string                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	IssuedNs  int64                  `protobuf:"varint,15,opt,name=issued_ns,json=issuedNs,proto3" json:"issued_ns,omitempty"` // by the client's clock; equal in every retry
-	Author    *Author                `protobuf:"bytes,18,opt,name=author,proto3" json:"author,omitempty"`                      // of a write
+	Author    *Author                `protobuf:"bytes,18,opt,name=author,proto3" json:"author,omitempty"`                      // whose rights apply; absent: the member itself asks
+	Scope     string                 `protobuf:"bytes,50,opt,name=scope,proto3" json:"scope,omitempty"`                        // a read only sees this scope; "": all that the author may read
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Request_PutJob
@@ -10473,6 +11004,9 @@ type Request struct {
 	//	*Request_ListBookings
 	//	*Request_ResourceUse
 	//	*Request_Repair
+	//	*Request_WriteToken
+	//	*Request_ListTokens
+	//	*Request_Identify
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -10480,7 +11014,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10492,7 +11026,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10505,7 +11039,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Request) GetRequestId() string {
@@ -10527,6 +11061,13 @@ func (x *Request) GetAuthor() *Author {
 		return x.Author
 	}
 	return nil
+}
+
+func (x *Request) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
 }
 
 func (x *Request) GetBody() isRequest_Body {
@@ -10878,6 +11419,33 @@ func (x *Request) GetRepair() *Repair {
 	return nil
 }
 
+func (x *Request) GetWriteToken() *WriteToken {
+	if x != nil {
+		if x, ok := x.Body.(*Request_WriteToken); ok {
+			return x.WriteToken
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetListTokens() *ListTokensRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_ListTokens); ok {
+			return x.ListTokens
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetIdentify() *IdentifyRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Identify); ok {
+			return x.Identify
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -11036,6 +11604,18 @@ type Request_Repair struct {
 	Repair *Repair `protobuf:"bytes,45,opt,name=repair,proto3,oneof"`
 }
 
+type Request_WriteToken struct {
+	WriteToken *WriteToken `protobuf:"bytes,51,opt,name=write_token,json=writeToken,proto3,oneof"`
+}
+
+type Request_ListTokens struct {
+	ListTokens *ListTokensRequest `protobuf:"bytes,52,opt,name=list_tokens,json=listTokens,proto3,oneof"`
+}
+
+type Request_Identify struct {
+	Identify *IdentifyRequest `protobuf:"bytes,53,opt,name=identify,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -11112,6 +11692,119 @@ func (*Request_ResourceUse) isRequest_Body() {}
 
 func (*Request_Repair) isRequest_Body() {}
 
+func (*Request_WriteToken) isRequest_Body() {}
+
+func (*Request_ListTokens) isRequest_Body() {}
+
+func (*Request_Identify) isRequest_Body() {}
+
+// ListTokensRequest asks for the tokens and logins that the author administers, by id.
+type ListTokensRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	After         uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"` // the last id in an answer that was cut
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListTokensRequest) Reset() {
+	*x = ListTokensRequest{}
+	mi := &file_orrery_proto_msgTypes[117]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListTokensRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListTokensRequest) ProtoMessage() {}
+
+func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[117]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
+func (*ListTokensRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{117}
+}
+
+func (x *ListTokensRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *ListTokensRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+// IdentifyRequest asks for the token or login with a hash, if that is given, and for the roles that it or
+// else the author has.
+type IdentifyRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IdentifyRequest) Reset() {
+	*x = IdentifyRequest{}
+	mi := &file_orrery_proto_msgTypes[118]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IdentifyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IdentifyRequest) ProtoMessage() {}
+
+func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[118]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
+func (*IdentifyRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{118}
+}
+
+func (x *IdentifyRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *IdentifyRequest) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
 // WriteJobsRequest has the fields of WriteJobs.
 type WriteJobsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11124,7 +11817,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11136,7 +11829,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11149,7 +11842,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -11185,7 +11878,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11197,7 +11890,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11210,7 +11903,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -11239,7 +11932,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11251,7 +11944,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11264,7 +11957,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -11305,7 +11998,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11317,7 +12010,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11330,7 +12023,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *JobRequest) GetName() string {
@@ -11361,7 +12054,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11373,7 +12066,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11386,7 +12079,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -11428,7 +12121,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11440,7 +12133,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11453,7 +12146,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RunRequest) GetName() string {
@@ -11486,7 +12179,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11498,7 +12191,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11511,7 +12204,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -11532,7 +12225,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11544,7 +12237,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11557,7 +12250,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -11596,7 +12289,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11608,7 +12301,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11621,7 +12314,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -11678,7 +12371,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11690,7 +12383,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11703,7 +12396,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -11740,7 +12433,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11752,7 +12445,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11765,7 +12458,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -11798,7 +12491,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11810,7 +12503,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11823,7 +12516,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -11844,7 +12537,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11856,7 +12549,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11869,7 +12562,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -11897,7 +12590,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11909,7 +12602,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11922,7 +12615,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -11955,7 +12648,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11967,7 +12660,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11980,7 +12673,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -12001,7 +12694,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12013,7 +12706,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12026,7 +12719,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -12069,7 +12762,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12081,7 +12774,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12094,7 +12787,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -12229,7 +12922,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12241,7 +12934,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12254,7 +12947,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -12289,7 +12982,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12301,7 +12994,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12314,7 +13007,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -12343,7 +13036,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12355,7 +13048,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12368,7 +13061,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -12417,7 +13110,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12429,7 +13122,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12442,7 +13135,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -12575,7 +13268,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12587,7 +13280,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12600,7 +13293,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -12638,7 +13331,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12650,7 +13343,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12663,7 +13356,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -12719,7 +13412,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12731,7 +13424,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12744,7 +13437,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *BookRequest) GetName() string {
@@ -12826,7 +13519,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12838,7 +13531,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12851,7 +13544,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -12915,7 +13608,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12927,7 +13620,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12940,7 +13633,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -12981,7 +13674,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12993,7 +13686,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13006,7 +13699,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -13075,7 +13768,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13087,7 +13780,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13100,7 +13793,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -13144,13 +13837,16 @@ type Response struct {
 	Bookings      []*Booking             `protobuf:"bytes,26,rep,name=bookings,proto3" json:"bookings,omitempty"`
 	Resources     []*ResourceUse         `protobuf:"bytes,27,rep,name=resources,proto3" json:"resources,omitempty"` // in the order of the request
 	Values        []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"`       // get_execution
+	Tokens        []*TokenRecord         `protobuf:"bytes,35,rep,name=tokens,proto3" json:"tokens,omitempty"`       // without hashes
+	Grants        []*Grant               `protobuf:"bytes,36,rep,name=grants,proto3" json:"grants,omitempty"`       // identify: the highest role in each scope, by scope
+	Scoped        bool                   `protobuf:"varint,37,opt,name=scoped,proto3" json:"scoped,omitempty"`      // with status and identify: a scope is defined, so nobody is anonymous
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13162,7 +13858,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13175,7 +13871,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -13353,6 +14049,27 @@ func (x *Response) GetValues() []*Value {
 	return nil
 }
 
+func (x *Response) GetTokens() []*TokenRecord {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
+}
+
+func (x *Response) GetGrants() []*Grant {
+	if x != nil {
+		return x.Grants
+	}
+	return nil
+}
+
+func (x *Response) GetScoped() bool {
+	if x != nil {
+		return x.Scoped
+	}
+	return false
+}
+
 // JobRuns holds the current and latest runs of a job.
 type JobRuns struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13367,7 +14084,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13379,7 +14096,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13392,7 +14109,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -13442,7 +14159,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13454,7 +14171,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13467,7 +14184,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -13506,7 +14223,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13518,7 +14235,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13531,7 +14248,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Run) GetId() uint64 {
@@ -13597,7 +14314,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13609,7 +14326,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13622,7 +14339,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -13727,7 +14444,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13739,7 +14456,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13752,7 +14469,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -13779,13 +14496,14 @@ type SecretView struct {
 	Jobs          []string               `protobuf:"bytes,5,rep,name=jobs,proto3" json:"jobs,omitempty"`     // that refer to it, in the order of their creation; the first hundred
 	Uses          uint64                 `protobuf:"varint,6,opt,name=uses,proto3" json:"uses,omitempty"`    // how many jobs refer to it
 	Sealed        []byte                 `protobuf:"bytes,7,opt,name=sealed,proto3" json:"sealed,omitempty"` // only on request; never passed on to clients
+	Scope         string                 `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13797,7 +14515,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13810,7 +14528,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *SecretView) GetName() string {
@@ -13862,6 +14580,13 @@ func (x *SecretView) GetSealed() []byte {
 	return nil
 }
 
+func (x *SecretView) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // ResourceUse says who holds and who waits for a resource. Retries that wait are not included.
 type ResourceUse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13880,7 +14605,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13892,7 +14617,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13905,7 +14630,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -13983,7 +14708,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13995,7 +14720,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14008,7 +14733,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -14053,7 +14778,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14065,7 +14790,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14078,7 +14803,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -14129,7 +14854,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14141,7 +14866,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14154,7 +14879,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -14197,7 +14922,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14209,7 +14934,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14222,7 +14947,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -14391,14 +15116,33 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06config\x18\x01 \x03(\v2 .orrery.v1.Processor.ConfigEntryR\x06config\x1a9\n" +
 	"\vConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe7\x01\n" +
 	"\x05Named\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x14\n" +
 	"\x05dates\x18\x04 \x03(\tR\x05dates\x12&\n" +
 	"\x05pause\x18\x05 \x01(\v2\x10.orrery.v1.PauseR\x05pause\x12\x1a\n" +
-	"\bcapacity\x18\x06 \x01(\x03R\bcapacity\"\xac\x03\n" +
+	"\bcapacity\x18\x06 \x01(\x03R\bcapacity\x12\x14\n" +
+	"\x05scope\x18\a \x01(\tR\x05scope\x12$\n" +
+	"\x04team\x18\b \x01(\v2\x10.orrery.v1.ScopeR\x04team\"\xaf\x02\n" +
+	"\x05Scope\x127\n" +
+	"\amembers\x18\x01 \x03(\v2\x1d.orrery.v1.Scope.MembersEntryR\amembers\x12\x15\n" +
+	"\x06run_as\x18\x02 \x03(\tR\x05runAs\x12\x18\n" +
+	"\asecrets\x18\x03 \x03(\tR\asecrets\x12&\n" +
+	"\x05roles\x18\x04 \x03(\v2\x10.orrery.v1.GrantR\x05roles\x12\x16\n" +
+	"\x06notify\x18\x05 \x03(\tR\x06notify\x12\x1f\n" +
+	"\vnotify_when\x18\x06 \x01(\rR\n" +
+	"notifyWhen\x12\x1f\n" +
+	"\vowner_email\x18\a \x01(\tR\n" +
+	"ownerEmail\x1a:\n" +
+	"\fMembersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"G\n" +
+	"\x05Grant\x12\x14\n" +
+	"\x05scope\x18\x01 \x01(\tR\x05scope\x12\x12\n" +
+	"\x04role\x18\x02 \x01(\rR\x04role\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\"\xac\x03\n" +
 	"\x05Pause\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x15\n" +
 	"\x06for_ns\x18\x02 \x01(\x03R\x05forNs\x12\x1a\n" +
@@ -14474,7 +15218,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xa6\r\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xe0\r\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -14517,13 +15261,19 @@ const file_orrery_proto_rawDesc = "" +
 	"\fcheck_finish\x18' \x01(\v2\x16.orrery.v1.CheckFinishH\x00R\vcheckFinish\x12%\n" +
 	"\x04book\x18( \x01(\v2\x0f.orrery.v1.BookH\x00R\x04book\x12A\n" +
 	"\x0ecancel_booking\x18) \x01(\v2\x18.orrery.v1.CancelBookingH\x00R\rcancelBooking\x12+\n" +
-	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repairB\x06\n" +
-	"\x04body\"\\\n" +
+	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repair\x128\n" +
+	"\vwrite_token\x182 \x01(\v2\x15.orrery.v1.WriteTokenH\x00R\n" +
+	"writeTokenB\x06\n" +
+	"\x04body\"\xb0\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x14\n" +
-	"\x05admin\x18\x04 \x01(\bR\x05admin\"5\n" +
+	"\x05admin\x18\x04 \x01(\bR\x05admin\x12\x10\n" +
+	"\x03way\x18\x05 \x01(\tR\x03way\x12\x14\n" +
+	"\x05token\x18\x06 \x01(\x04R\x05token\x12\x12\n" +
+	"\x04role\x18\a \x01(\rR\x04role\x12\x16\n" +
+	"\x06groups\x18\b \x03(\tR\x06groups\"5\n" +
 	"\aJobBase\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"\x9c\x02\n" +
@@ -14679,17 +15429,26 @@ const file_orrery_proto_rawDesc = "" +
 	"\fRaiseVersion\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\" \n" +
 	"\fClearHistory\x12\x10\n" +
-	"\x03job\x18\x01 \x01(\tR\x03job\"M\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\"c\n" +
 	"\tPutSecret\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x14\n" +
-	"\x05admin\x18\x03 \x01(\bR\x05admin\"8\n" +
+	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x14\n" +
+	"\x05scope\x18\x04 \x01(\tR\x05scope\"8\n" +
 	"\fRemoveSecret\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05force\x18\x02 \x01(\bR\x05force\"4\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\"\x97\x01\n" +
+	"\n" +
+	"WriteToken\x120\n" +
+	"\x06create\x18\x01 \x01(\v2\x16.orrery.v1.TokenRecordH\x00R\x06create\x12\x14\n" +
+	"\x04used\x18\x02 \x01(\x04H\x00R\x04used\x12\x18\n" +
+	"\x06revoke\x18\x03 \x01(\x04H\x00R\x06revoke\x12\x1d\n" +
+	"\trevoke_by\x18\x04 \x01(\tH\x00R\brevokeByB\b\n" +
+	"\x06change\"J\n" +
 	"\x04Note\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
-	"\x05about\x18\x02 \x01(\tR\x05about\"\x8f\x01\n" +
+	"\x05about\x18\x02 \x01(\tR\x05about\x12\x14\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\"\x8f\x01\n" +
 	"\aMoveDue\x12'\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x13.orrery.v1.MovedDueR\x04jobs\x12\x14\n" +
 	"\x05zones\x18\x02 \x01(\tR\x05zones\x12\x19\n" +
@@ -14707,7 +15466,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05by_ns\x18\x01 \x01(\x03R\x04byNs\x12\x1b\n" +
 	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"-\n" +
 	"\aDrained\x12\"\n" +
-	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\xa2\x02\n" +
+	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\xba\x02\n" +
 	"\x06Answer\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x10\n" +
@@ -14721,7 +15480,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04memo\x18\n" +
 	" \x01(\fR\x04memo\x12\x10\n" +
 	"\x03key\x18\v \x01(\tR\x03key\x12\x17\n" +
-	"\ano_room\x18\f \x01(\bR\x06noRoom\"\x8e\a\n" +
+	"\ano_room\x18\f \x01(\bR\x06noRoom\x12\x16\n" +
+	"\x06tokens\x18\r \x03(\x04R\x06tokens\"\xad\a\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -14752,7 +15512,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\rbooking_bytes\x18\x17 \x01(\x04R\fbookingBytes\x12#\n" +
 	"\rfinish_checks\x18\x1a \x01(\x04R\ffinishChecks\x12\x1a\n" +
 	"\bawaiting\x18\x1b \x01(\x04R\bawaiting\x12+\n" +
-	"\x11backfills_waiting\x18\x1c \x01(\x04R\x10backfillsWaiting\"\xb4\x02\n" +
+	"\x11backfills_waiting\x18\x1c \x01(\x04R\x10backfillsWaiting\x12\x1d\n" +
+	"\n" +
+	"last_token\x18\x1e \x01(\x04R\tlastToken\"\xb4\x02\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -14766,7 +15528,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05admin\x18\b \x01(\bR\x05admin\x12)\n" +
 	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12*\n" +
 	"\x11triggers_since_ns\x18\n" +
-	" \x03(\x03R\x0ftriggersSinceNs\"\x9e\f\n" +
+	" \x03(\x03R\x0ftriggersSinceNs\"\xb4\f\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -14823,7 +15585,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\fbooked_ahead\x186 \x01(\x04R\vbookedAhead\x12\x1b\n" +
 	"\tbooked_ns\x187 \x01(\x03R\bbookedNs\x12$\n" +
 	"\x0ebooked_wake_ns\x188 \x01(\x03R\fbookedWakeNs\x12\x19\n" +
-	"\bspent_ns\x189 \x01(\x03R\aspentNs\"\x8d\x01\n" +
+	"\bspent_ns\x189 \x01(\x03R\aspentNs\x12\x14\n" +
+	"\x05scope\x18< \x01(\tR\x05scope\"\x8d\x01\n" +
 	"\vFinishCheck\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12\x19\n" +
@@ -14872,7 +15635,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04ends\x18\b \x03(\rR\x04ends\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xed\f\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\x83\r\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -14931,7 +15694,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06author\x184 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12A\n" +
 	"\acarried\x185 \x03(\v2'.orrery.v1.ExecutionRecord.CarriedEntryR\acarried\x12\x16\n" +
 	"\x06marked\x186 \x01(\bR\x06marked\x12A\n" +
-	"\aresults\x187 \x03(\v2'.orrery.v1.ExecutionRecord.ResultsEntryR\aresults\x1aM\n" +
+	"\aresults\x187 \x03(\v2'.orrery.v1.ExecutionRecord.ResultsEntryR\aresults\x12\x14\n" +
+	"\x05scope\x18< \x01(\tR\x05scope\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -15027,13 +15791,29 @@ const file_orrery_proto_rawDesc = "" +
 	"\bDayCount\x12\x15\n" +
 	"\x06day_ns\x18\x01 \x01(\x03R\x05dayNs\x12\x1c\n" +
 	"\tsucceeded\x18\x02 \x01(\x04R\tsucceeded\x12\x16\n" +
-	"\x06failed\x18\x03 \x01(\x04R\x06failed\"\x92\x01\n" +
+	"\x06failed\x18\x03 \x01(\x04R\x06failed\"\xa8\x01\n" +
 	"\fSecretRecord\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x14\n" +
 	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x15\n" +
 	"\x06set_ns\x18\x04 \x01(\x03R\x05setNs\x12)\n" +
-	"\x06author\x18\x05 \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xb0\x02\n" +
+	"\x06author\x18\x05 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x14\n" +
+	"\x05scope\x18\x06 \x01(\tR\x05scope\"\x9f\x02\n" +
+	"\vTokenRecord\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
+	"\x05scope\x18\x04 \x01(\tR\x05scope\x12\x12\n" +
+	"\x04role\x18\x05 \x01(\rR\x04role\x12\x14\n" +
+	"\x05proxy\x18\x06 \x01(\bR\x05proxy\x12\x16\n" +
+	"\x06groups\x18\a \x03(\tR\x06groups\x12\x1d\n" +
+	"\n" +
+	"expires_ns\x18\b \x01(\x03R\texpiresNs\x12\x1d\n" +
+	"\n" +
+	"created_ns\x18\t \x01(\x03R\tcreatedNs\x12\x17\n" +
+	"\aused_ns\x18\n" +
+	" \x01(\x03R\x06usedNs\x12)\n" +
+	"\x06author\x18\v \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xb0\x02\n" +
 	"\aBooking\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x14\n" +
@@ -15058,7 +15838,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\arecords\x18\x01 \x03(\v2\x16.orrery.v1.NamedRecordR\arecords\x120\n" +
 	"\x06config\x18\x02 \x01(\v2\x18.orrery.v1.ClusterConfigR\x06config\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x19\n" +
-	"\bzone_set\x18\x04 \x01(\x04R\azoneSet\"\xeb\x01\n" +
+	"\bzone_set\x18\x04 \x01(\x04R\azoneSet\"\x81\x02\n" +
 	"\vAuditRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12)\n" +
@@ -15068,7 +15848,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\aversion\x18\x06 \x01(\x04R\aversion\x12\x1c\n" +
 	"\texecution\x18\a \x01(\x04R\texecution\x12\x14\n" +
 	"\x05about\x18\b \x01(\tR\x05about\x12\x14\n" +
-	"\x05index\x18\t \x01(\x04R\x05index\"R\n" +
+	"\x05index\x18\t \x01(\x04R\x05index\x12\x14\n" +
+	"\x05scope\x18\n" +
+	" \x01(\tR\x05scope\"R\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
@@ -15078,7 +15860,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x02 \x03(\fR\x06values\"?\n" +
 	"\x0fSnapshotTrailer\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\xd4\x05\n" +
+	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\xea\x05\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x12\n" +
@@ -15109,7 +15891,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05lined\x18\x1a \x01(\bR\x05lined\x12\x12\n" +
 	"\x04date\x18\x1e \x01(\x05R\x04date\x12\x1a\n" +
 	"\bbackfill\x18\x1f \x01(\x04R\bbackfill\x12\x18\n" +
-	"\arepairs\x18% \x01(\x04R\arepairs\"\xd5\x01\n" +
+	"\arepairs\x18% \x01(\x04R\arepairs\x12\x14\n" +
+	"\x05scope\x18( \x01(\tR\x05scope\"\xd5\x01\n" +
 	"\bEnvelope\x12\x1f\n" +
 	"\vfrom_member\x18\x01 \x01(\tR\n" +
 	"fromMember\x12)\n" +
@@ -15267,12 +16050,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xa4\x12\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xef\x13\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
 	"\tissued_ns\x18\x0f \x01(\x03R\bissuedNs\x12)\n" +
-	"\x06author\x18\x12 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x123\n" +
+	"\x06author\x18\x12 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x14\n" +
+	"\x05scope\x182 \x01(\tR\x05scope\x123\n" +
 	"\aput_job\x18\x02 \x01(\v2\x18.orrery.v1.PutJobRequestH\x00R\x06putJob\x126\n" +
 	"\n" +
 	"delete_job\x18\x03 \x01(\v2\x15.orrery.v1.JobRequestH\x00R\tdeleteJob\x122\n" +
@@ -15318,8 +16102,23 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0ecancel_booking\x18) \x01(\v2\x18.orrery.v1.CancelBookingH\x00R\rcancelBooking\x12E\n" +
 	"\rlist_bookings\x18* \x01(\v2\x1e.orrery.v1.ListBookingsRequestH\x00R\flistBookings\x12B\n" +
 	"\fresource_use\x18+ \x01(\v2\x1d.orrery.v1.ResourceUseRequestH\x00R\vresourceUse\x12+\n" +
-	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repairB\x06\n" +
-	"\x04body\"\x85\x01\n" +
+	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repair\x128\n" +
+	"\vwrite_token\x183 \x01(\v2\x15.orrery.v1.WriteTokenH\x00R\n" +
+	"writeToken\x12?\n" +
+	"\vlist_tokens\x184 \x01(\v2\x1c.orrery.v1.ListTokensRequestH\x00R\n" +
+	"listTokens\x128\n" +
+	"\bidentify\x185 \x01(\v2\x1a.orrery.v1.IdentifyRequestH\x00R\bidentifyB\x06\n" +
+	"\x04body\"I\n" +
+	"\x11ListTokensRequest\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\"E\n" +
+	"\x0fIdentifyRequest\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"\x85\x01\n" +
 	"\x10WriteJobsRequest\x12,\n" +
 	"\x04puts\x18\x01 \x03(\v2\x18.orrery.v1.PutJobRequestR\x04puts\x12/\n" +
 	"\adeletes\x18\x02 \x03(\v2\x15.orrery.v1.JobRequestR\adeletes\x12\x12\n" +
@@ -15517,7 +16316,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xce\a\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xc0\b\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -15546,7 +16345,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\tforecasts\x18\x19 \x03(\v2\x13.orrery.v1.ForecastR\tforecasts\x12.\n" +
 	"\bbookings\x18\x1a \x03(\v2\x12.orrery.v1.BookingR\bbookings\x124\n" +
 	"\tresources\x18\x1b \x03(\v2\x16.orrery.v1.ResourceUseR\tresources\x12(\n" +
-	"\x06values\x18\x1f \x03(\v2\x10.orrery.v1.ValueR\x06values\"\x9e\x01\n" +
+	"\x06values\x18\x1f \x03(\v2\x10.orrery.v1.ValueR\x06values\x12.\n" +
+	"\x06tokens\x18# \x03(\v2\x16.orrery.v1.TokenRecordR\x06tokens\x12(\n" +
+	"\x06grants\x18$ \x03(\v2\x10.orrery.v1.GrantR\x06grants\x12\x16\n" +
+	"\x06scoped\x18% \x01(\bR\x06scoped\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
@@ -15583,7 +16385,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\bbookings\x18\x14 \x01(\x04R\bbookings\"4\n" +
 	"\bReadyJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"\xb8\x01\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"\xce\x01\n" +
 	"\n" +
 	"SecretView\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -15592,7 +16394,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06author\x18\x04 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x12\n" +
 	"\x04jobs\x18\x05 \x03(\tR\x04jobs\x12\x12\n" +
 	"\x04uses\x18\x06 \x01(\x04R\x04uses\x12\x16\n" +
-	"\x06sealed\x18\a \x01(\fR\x06sealed\"\xa1\x02\n" +
+	"\x06sealed\x18\a \x01(\fR\x06sealed\x12\x14\n" +
+	"\x05scope\x18\b \x01(\tR\x05scope\"\xa1\x02\n" +
 	"\vResourceUse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\bR\acluster\x12\x1a\n" +
@@ -15637,7 +16440,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 181)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 188)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Param)(nil),                 // 1: orrery.v1.Param
@@ -15651,424 +16454,442 @@ var file_orrery_proto_goTypes = []any{
 	(*Webhook)(nil),               // 9: orrery.v1.Webhook
 	(*Processor)(nil),             // 10: orrery.v1.Processor
 	(*Named)(nil),                 // 11: orrery.v1.Named
-	(*Pause)(nil),                 // 12: orrery.v1.Pause
-	(*ClusterConfig)(nil),         // 13: orrery.v1.ClusterConfig
-	(*Decision)(nil),              // 14: orrery.v1.Decision
-	(*FireTime)(nil),              // 15: orrery.v1.FireTime
-	(*Result)(nil),                // 16: orrery.v1.Result
-	(*AttemptRef)(nil),            // 17: orrery.v1.AttemptRef
-	(*Entry)(nil),                 // 18: orrery.v1.Entry
-	(*Ticket)(nil),                // 19: orrery.v1.Ticket
-	(*Command)(nil),               // 20: orrery.v1.Command
-	(*Author)(nil),                // 21: orrery.v1.Author
-	(*JobBase)(nil),               // 22: orrery.v1.JobBase
-	(*PutJob)(nil),                // 23: orrery.v1.PutJob
-	(*WriteNamed)(nil),            // 24: orrery.v1.WriteNamed
-	(*WriteJobs)(nil),             // 25: orrery.v1.WriteJobs
-	(*Tally)(nil),                 // 26: orrery.v1.Tally
-	(*DeleteJob)(nil),             // 27: orrery.v1.DeleteJob
-	(*SetEnabled)(nil),            // 28: orrery.v1.SetEnabled
-	(*Fire)(nil),                  // 29: orrery.v1.Fire
-	(*FireItem)(nil),              // 30: orrery.v1.FireItem
-	(*Place)(nil),                 // 31: orrery.v1.Place
-	(*Trigger)(nil),               // 32: orrery.v1.Trigger
-	(*Boot)(nil),                  // 33: orrery.v1.Boot
-	(*Manual)(nil),                // 34: orrery.v1.Manual
-	(*Backfill)(nil),              // 35: orrery.v1.Backfill
-	(*StartBackfill)(nil),         // 36: orrery.v1.StartBackfill
-	(*CancelBackfill)(nil),        // 37: orrery.v1.CancelBackfill
-	(*Repair)(nil),                // 38: orrery.v1.Repair
-	(*CheckFinish)(nil),           // 39: orrery.v1.CheckFinish
-	(*Book)(nil),                  // 40: orrery.v1.Book
-	(*CancelBooking)(nil),         // 41: orrery.v1.CancelBooking
-	(*OutboxKey)(nil),             // 42: orrery.v1.OutboxKey
-	(*Assign)(nil),                // 43: orrery.v1.Assign
-	(*AssignItem)(nil),            // 44: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),        // 45: orrery.v1.SlotAssignment
-	(*Finish)(nil),                // 46: orrery.v1.Finish
-	(*FinishItem)(nil),            // 47: orrery.v1.FinishItem
-	(*Lost)(nil),                  // 48: orrery.v1.Lost
-	(*LostItem)(nil),              // 49: orrery.v1.LostItem
-	(*Cancel)(nil),                // 50: orrery.v1.Cancel
-	(*Forget)(nil),                // 51: orrery.v1.Forget
-	(*ExpiredJob)(nil),            // 52: orrery.v1.ExpiredJob
-	(*Slow)(nil),                  // 53: orrery.v1.Slow
-	(*SetClusterConfig)(nil),      // 54: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),             // 55: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),          // 56: orrery.v1.RaiseVersion
-	(*ClearHistory)(nil),          // 57: orrery.v1.ClearHistory
-	(*PutSecret)(nil),             // 58: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),          // 59: orrery.v1.RemoveSecret
-	(*Note)(nil),                  // 60: orrery.v1.Note
-	(*MoveDue)(nil),               // 61: orrery.v1.MoveDue
-	(*MovedDue)(nil),              // 62: orrery.v1.MovedDue
-	(*SetClock)(nil),              // 63: orrery.v1.SetClock
-	(*Drained)(nil),               // 64: orrery.v1.Drained
-	(*Answer)(nil),                // 65: orrery.v1.Answer
-	(*StateMeta)(nil),             // 66: orrery.v1.StateMeta
-	(*JobRecord)(nil),             // 67: orrery.v1.JobRecord
-	(*JobState)(nil),              // 68: orrery.v1.JobState
-	(*FinishCheck)(nil),           // 69: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 70: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 71: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 72: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 73: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 74: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 75: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 76: orrery.v1.Watch
-	(*Parent)(nil),                // 77: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 78: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 79: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 80: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 81: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 82: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 83: orrery.v1.Notification
-	(*DayCount)(nil),              // 84: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 85: orrery.v1.SecretRecord
-	(*Booking)(nil),               // 86: orrery.v1.Booking
-	(*NamedRecord)(nil),           // 87: orrery.v1.NamedRecord
-	(*Catalog)(nil),               // 88: orrery.v1.Catalog
-	(*AuditRecord)(nil),           // 89: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 90: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 91: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 92: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 93: orrery.v1.Event
-	(*Envelope)(nil),              // 94: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 95: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 96: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 97: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),               // 98: orrery.v1.Watches
-	(*WatchedTrigger)(nil),        // 99: orrery.v1.WatchedTrigger
-	(*NotLeader)(nil),             // 100: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 101: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 102: orrery.v1.AskLeader
-	(*RunAttempt)(nil),            // 103: orrery.v1.RunAttempt
-	(*AttemptStarted)(nil),        // 104: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 105: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 106: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 107: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 108: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 109: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 110: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 111: orrery.v1.ClientReply
-	(*Request)(nil),               // 112: orrery.v1.Request
-	(*WriteJobsRequest)(nil),      // 113: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 114: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 115: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 116: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 117: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 118: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 119: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 120: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 121: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 122: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 123: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 124: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 125: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 126: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 127: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 128: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 129: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 130: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 131: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 132: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 133: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 134: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 135: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),           // 136: orrery.v1.BookRequest
-	(*ListBookingsRequest)(nil),   // 137: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),    // 138: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),      // 139: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 140: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 141: orrery.v1.Response
-	(*JobRuns)(nil),               // 142: orrery.v1.JobRuns
-	(*Streak)(nil),                // 143: orrery.v1.Streak
-	(*Run)(nil),                   // 144: orrery.v1.Run
-	(*Count)(nil),                 // 145: orrery.v1.Count
-	(*ReadyJob)(nil),              // 146: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 147: orrery.v1.SecretView
-	(*ResourceUse)(nil),           // 148: orrery.v1.ResourceUse
-	(*ResourceUser)(nil),          // 149: orrery.v1.ResourceUser
-	(*NamedView)(nil),             // 150: orrery.v1.NamedView
-	(*JobView)(nil),               // 151: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 152: orrery.v1.NotedAttempt
-	nil,                           // 153: orrery.v1.Job.TagsEntry
-	nil,                           // 154: orrery.v1.Job.MetadataEntry
-	nil,                           // 155: orrery.v1.Job.LabelsEntry
-	nil,                           // 156: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 157: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 158: orrery.v1.Job.ParamsEntry
-	nil,                           // 159: orrery.v1.Job.UsesEntry
-	nil,                           // 160: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 161: orrery.v1.Values.PlainEntry
-	nil,                           // 162: orrery.v1.Values.SealedEntry
-	nil,                           // 163: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 164: orrery.v1.Processor.ConfigEntry
-	nil,                           // 165: orrery.v1.Pause.MembersEntry
-	nil,                           // 166: orrery.v1.Result.ResultsEntry
-	nil,                           // 167: orrery.v1.Repair.ResultsEntry
-	nil,                           // 168: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 169: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 170: orrery.v1.Parent.ResultsEntry
-	nil,                           // 171: orrery.v1.Notification.SecretsEntry
-	nil,                           // 172: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                           // 173: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                           // 174: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                           // 175: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                           // 176: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 177: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 178: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 179: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 180: orrery.v1.ListJobsRequest.LabelsEntry
+	(*Scope)(nil),                 // 12: orrery.v1.Scope
+	(*Grant)(nil),                 // 13: orrery.v1.Grant
+	(*Pause)(nil),                 // 14: orrery.v1.Pause
+	(*ClusterConfig)(nil),         // 15: orrery.v1.ClusterConfig
+	(*Decision)(nil),              // 16: orrery.v1.Decision
+	(*FireTime)(nil),              // 17: orrery.v1.FireTime
+	(*Result)(nil),                // 18: orrery.v1.Result
+	(*AttemptRef)(nil),            // 19: orrery.v1.AttemptRef
+	(*Entry)(nil),                 // 20: orrery.v1.Entry
+	(*Ticket)(nil),                // 21: orrery.v1.Ticket
+	(*Command)(nil),               // 22: orrery.v1.Command
+	(*Author)(nil),                // 23: orrery.v1.Author
+	(*JobBase)(nil),               // 24: orrery.v1.JobBase
+	(*PutJob)(nil),                // 25: orrery.v1.PutJob
+	(*WriteNamed)(nil),            // 26: orrery.v1.WriteNamed
+	(*WriteJobs)(nil),             // 27: orrery.v1.WriteJobs
+	(*Tally)(nil),                 // 28: orrery.v1.Tally
+	(*DeleteJob)(nil),             // 29: orrery.v1.DeleteJob
+	(*SetEnabled)(nil),            // 30: orrery.v1.SetEnabled
+	(*Fire)(nil),                  // 31: orrery.v1.Fire
+	(*FireItem)(nil),              // 32: orrery.v1.FireItem
+	(*Place)(nil),                 // 33: orrery.v1.Place
+	(*Trigger)(nil),               // 34: orrery.v1.Trigger
+	(*Boot)(nil),                  // 35: orrery.v1.Boot
+	(*Manual)(nil),                // 36: orrery.v1.Manual
+	(*Backfill)(nil),              // 37: orrery.v1.Backfill
+	(*StartBackfill)(nil),         // 38: orrery.v1.StartBackfill
+	(*CancelBackfill)(nil),        // 39: orrery.v1.CancelBackfill
+	(*Repair)(nil),                // 40: orrery.v1.Repair
+	(*CheckFinish)(nil),           // 41: orrery.v1.CheckFinish
+	(*Book)(nil),                  // 42: orrery.v1.Book
+	(*CancelBooking)(nil),         // 43: orrery.v1.CancelBooking
+	(*OutboxKey)(nil),             // 44: orrery.v1.OutboxKey
+	(*Assign)(nil),                // 45: orrery.v1.Assign
+	(*AssignItem)(nil),            // 46: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),        // 47: orrery.v1.SlotAssignment
+	(*Finish)(nil),                // 48: orrery.v1.Finish
+	(*FinishItem)(nil),            // 49: orrery.v1.FinishItem
+	(*Lost)(nil),                  // 50: orrery.v1.Lost
+	(*LostItem)(nil),              // 51: orrery.v1.LostItem
+	(*Cancel)(nil),                // 52: orrery.v1.Cancel
+	(*Forget)(nil),                // 53: orrery.v1.Forget
+	(*ExpiredJob)(nil),            // 54: orrery.v1.ExpiredJob
+	(*Slow)(nil),                  // 55: orrery.v1.Slow
+	(*SetClusterConfig)(nil),      // 56: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),             // 57: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),          // 58: orrery.v1.RaiseVersion
+	(*ClearHistory)(nil),          // 59: orrery.v1.ClearHistory
+	(*PutSecret)(nil),             // 60: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),          // 61: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),            // 62: orrery.v1.WriteToken
+	(*Note)(nil),                  // 63: orrery.v1.Note
+	(*MoveDue)(nil),               // 64: orrery.v1.MoveDue
+	(*MovedDue)(nil),              // 65: orrery.v1.MovedDue
+	(*SetClock)(nil),              // 66: orrery.v1.SetClock
+	(*Drained)(nil),               // 67: orrery.v1.Drained
+	(*Answer)(nil),                // 68: orrery.v1.Answer
+	(*StateMeta)(nil),             // 69: orrery.v1.StateMeta
+	(*JobRecord)(nil),             // 70: orrery.v1.JobRecord
+	(*JobState)(nil),              // 71: orrery.v1.JobState
+	(*FinishCheck)(nil),           // 72: orrery.v1.FinishCheck
+	(*Forecast)(nil),              // 73: orrery.v1.Forecast
+	(*ForecastStep)(nil),          // 74: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),        // 75: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),           // 76: orrery.v1.BackfillJob
+	(*Spans)(nil),                 // 77: orrery.v1.Spans
+	(*ExecutionRecord)(nil),       // 78: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                 // 79: orrery.v1.Watch
+	(*Parent)(nil),                // 80: orrery.v1.Parent
+	(*SlotRecord)(nil),            // 81: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),         // 82: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),             // 83: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),            // 84: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),         // 85: orrery.v1.RequestRecord
+	(*Notification)(nil),          // 86: orrery.v1.Notification
+	(*DayCount)(nil),              // 87: orrery.v1.DayCount
+	(*SecretRecord)(nil),          // 88: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),           // 89: orrery.v1.TokenRecord
+	(*Booking)(nil),               // 90: orrery.v1.Booking
+	(*NamedRecord)(nil),           // 91: orrery.v1.NamedRecord
+	(*Catalog)(nil),               // 92: orrery.v1.Catalog
+	(*AuditRecord)(nil),           // 93: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),        // 94: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),         // 95: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),       // 96: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                 // 97: orrery.v1.Event
+	(*Envelope)(nil),              // 98: orrery.v1.Envelope
+	(*Heartbeat)(nil),             // 99: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),           // 100: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),      // 101: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),               // 102: orrery.v1.Watches
+	(*WatchedTrigger)(nil),        // 103: orrery.v1.WatchedTrigger
+	(*NotLeader)(nil),             // 104: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 105: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 106: orrery.v1.AskLeader
+	(*RunAttempt)(nil),            // 107: orrery.v1.RunAttempt
+	(*AttemptStarted)(nil),        // 108: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 109: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 110: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 111: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 112: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 113: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 114: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 115: orrery.v1.ClientReply
+	(*Request)(nil),               // 116: orrery.v1.Request
+	(*ListTokensRequest)(nil),     // 117: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),       // 118: orrery.v1.IdentifyRequest
+	(*WriteJobsRequest)(nil),      // 119: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 120: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 121: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 122: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 123: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 124: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 125: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 126: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 127: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 128: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 129: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 130: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 131: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 132: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 133: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 134: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 135: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 136: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 137: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 138: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 139: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 140: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 141: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),           // 142: orrery.v1.BookRequest
+	(*ListBookingsRequest)(nil),   // 143: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),    // 144: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),      // 145: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 146: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 147: orrery.v1.Response
+	(*JobRuns)(nil),               // 148: orrery.v1.JobRuns
+	(*Streak)(nil),                // 149: orrery.v1.Streak
+	(*Run)(nil),                   // 150: orrery.v1.Run
+	(*Count)(nil),                 // 151: orrery.v1.Count
+	(*ReadyJob)(nil),              // 152: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 153: orrery.v1.SecretView
+	(*ResourceUse)(nil),           // 154: orrery.v1.ResourceUse
+	(*ResourceUser)(nil),          // 155: orrery.v1.ResourceUser
+	(*NamedView)(nil),             // 156: orrery.v1.NamedView
+	(*JobView)(nil),               // 157: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 158: orrery.v1.NotedAttempt
+	nil,                           // 159: orrery.v1.Job.TagsEntry
+	nil,                           // 160: orrery.v1.Job.MetadataEntry
+	nil,                           // 161: orrery.v1.Job.LabelsEntry
+	nil,                           // 162: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 163: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 164: orrery.v1.Job.ParamsEntry
+	nil,                           // 165: orrery.v1.Job.UsesEntry
+	nil,                           // 166: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 167: orrery.v1.Values.PlainEntry
+	nil,                           // 168: orrery.v1.Values.SealedEntry
+	nil,                           // 169: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 170: orrery.v1.Processor.ConfigEntry
+	nil,                           // 171: orrery.v1.Scope.MembersEntry
+	nil,                           // 172: orrery.v1.Pause.MembersEntry
+	nil,                           // 173: orrery.v1.Result.ResultsEntry
+	nil,                           // 174: orrery.v1.Repair.ResultsEntry
+	nil,                           // 175: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 176: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 177: orrery.v1.Parent.ResultsEntry
+	nil,                           // 178: orrery.v1.Notification.SecretsEntry
+	nil,                           // 179: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                           // 180: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                           // 181: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                           // 182: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                           // 183: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 184: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 185: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 186: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 187: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	153, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	154, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	155, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	159, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	160, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	161, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	156, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	157, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	162, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	163, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	158, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	164, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	159, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	160, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	161, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	162, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	165, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	166, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	167, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	168, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	163, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	164, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
-	12,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
-	5,   // 21: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	165, // 22: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
-	15,  // 23: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	166, // 24: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
-	19,  // 25: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
-	20,  // 26: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
-	21,  // 27: orrery.v1.Command.author:type_name -> orrery.v1.Author
-	23,  // 28: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
-	27,  // 29: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
-	28,  // 30: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
-	29,  // 31: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
-	32,  // 32: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	43,  // 33: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	46,  // 34: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	48,  // 35: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	50,  // 36: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	51,  // 37: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	54,  // 38: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	55,  // 39: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	56,  // 40: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	64,  // 41: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	57,  // 42: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	58,  // 43: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	59,  // 44: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	60,  // 45: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	61,  // 46: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	53,  // 47: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
-	25,  // 48: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	63,  // 49: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
-	24,  // 50: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
-	36,  // 51: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
-	37,  // 52: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	39,  // 53: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
-	40,  // 54: orrery.v1.Command.book:type_name -> orrery.v1.Book
-	41,  // 55: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
-	38,  // 56: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	0,   // 57: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	22,  // 58: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	14,  // 59: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	26,  // 60: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	11,  // 61: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	23,  // 62: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	27,  // 63: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	22,  // 64: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	14,  // 65: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	22,  // 66: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	14,  // 67: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	30,  // 68: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	14,  // 69: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	31,  // 70: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	34,  // 71: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	42,  // 72: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	35,  // 73: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	33,  // 74: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	31,  // 75: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	22,  // 76: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	3,   // 77: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	3,   // 78: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	35,  // 79: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	121, // 80: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	167, // 81: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	70,  // 82: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	69,  // 83: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	136, // 84: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	22,  // 85: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	44,  // 86: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	45,  // 87: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	31,  // 88: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	47,  // 89: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	17,  // 90: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	16,  // 91: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	49,  // 92: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	17,  // 93: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	52,  // 94: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	13,  // 95: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	62,  // 96: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	13,  // 97: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 98: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	21,  // 99: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	74,  // 100: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	74,  // 101: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	69,  // 102: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	70,  // 103: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	71,  // 104: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	121, // 105: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	73,  // 106: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	37,  // 107: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	21,  // 108: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	77,  // 109: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	78,  // 110: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	76,  // 111: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 112: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 113: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	21,  // 114: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	168, // 115: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	169, // 116: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	170, // 117: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	79,  // 118: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	16,  // 119: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	42,  // 120: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	77,  // 121: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 122: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	77,  // 123: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 124: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	65,  // 125: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 126: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	75,  // 127: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	171, // 128: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	70,  // 129: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	21,  // 130: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	3,   // 131: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	21,  // 132: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	11,  // 133: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	21,  // 134: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	87,  // 135: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	13,  // 136: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	21,  // 137: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	17,  // 138: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	96,  // 139: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	172, // 140: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	173, // 141: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	17,  // 142: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	99,  // 143: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 144: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	174, // 145: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	175, // 146: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	17,  // 147: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	176, // 148: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	177, // 149: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	77,  // 150: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	178, // 151: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 152: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	17,  // 153: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	17,  // 154: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	17,  // 155: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	17,  // 156: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	17,  // 157: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	16,  // 158: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	112, // 159: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	141, // 160: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	21,  // 161: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	115, // 162: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	116, // 163: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	117, // 164: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	118, // 165: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	124, // 166: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	125, // 167: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	54,  // 168: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	126, // 169: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	129, // 170: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	133, // 171: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	140, // 172: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	120, // 173: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	127, // 174: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	119, // 175: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	128, // 176: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	58,  // 177: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	59,  // 178: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	134, // 179: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	60,  // 180: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	139, // 181: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	129, // 182: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	130, // 183: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	131, // 184: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	132, // 185: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	113, // 186: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	114, // 187: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	24,  // 188: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	135, // 189: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	118, // 190: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	121, // 191: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	37,  // 192: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	122, // 193: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	123, // 194: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	136, // 195: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	41,  // 196: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	137, // 197: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	138, // 198: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	38,  // 199: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	115, // 200: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	116, // 201: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 202: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	26,  // 203: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 204: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 205: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	179, // 206: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	180, // 207: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 208: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	65,  // 209: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	151, // 210: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	75,  // 211: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	13,  // 212: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	84,  // 213: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	147, // 214: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	89,  // 215: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	142, // 216: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	145, // 217: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	150, // 218: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	72,  // 219: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	70,  // 220: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	86,  // 221: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	148, // 222: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 223: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	144, // 224: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	143, // 225: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	146, // 226: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	21,  // 227: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	149, // 228: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	149, // 229: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	87,  // 230: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	87,  // 231: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	67,  // 232: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	68,  // 233: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	67,  // 234: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	103, // 235: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	16,  // 236: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 237: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 238: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 239: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 240: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 241: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	242, // [242:242] is the sub-list for method output_type
-	242, // [242:242] is the sub-list for method input_type
-	242, // [242:242] is the sub-list for extension type_name
-	242, // [242:242] is the sub-list for extension extendee
-	0,   // [0:242] is the sub-list for field type_name
+	169, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	170, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
+	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
+	171, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
+	5,   // 24: orrery.v1.Pause.days:type_name -> orrery.v1.Days
+	172, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	17,  // 26: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
+	173, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	21,  // 28: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
+	22,  // 29: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
+	23,  // 30: orrery.v1.Command.author:type_name -> orrery.v1.Author
+	25,  // 31: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
+	29,  // 32: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
+	30,  // 33: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
+	31,  // 34: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
+	34,  // 35: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
+	45,  // 36: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	48,  // 37: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	50,  // 38: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	52,  // 39: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	53,  // 40: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	56,  // 41: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	57,  // 42: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	58,  // 43: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	67,  // 44: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	59,  // 45: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	60,  // 46: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	61,  // 47: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	63,  // 48: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	64,  // 49: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	55,  // 50: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	27,  // 51: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
+	66,  // 52: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	26,  // 53: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
+	38,  // 54: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
+	39,  // 55: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	41,  // 56: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
+	42,  // 57: orrery.v1.Command.book:type_name -> orrery.v1.Book
+	43,  // 58: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
+	40,  // 59: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
+	62,  // 60: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	0,   // 61: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	24,  // 62: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	16,  // 63: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	28,  // 64: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	11,  // 65: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	25,  // 66: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	29,  // 67: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	24,  // 68: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	16,  // 69: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	24,  // 70: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	16,  // 71: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	32,  // 72: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	16,  // 73: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	33,  // 74: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	36,  // 75: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	44,  // 76: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	37,  // 77: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	35,  // 78: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	33,  // 79: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	24,  // 80: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	3,   // 81: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	3,   // 82: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	37,  // 83: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	127, // 84: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	174, // 85: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	73,  // 86: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	72,  // 87: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	142, // 88: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	24,  // 89: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	46,  // 90: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	47,  // 91: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	33,  // 92: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	49,  // 93: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	19,  // 94: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 95: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	51,  // 96: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	19,  // 97: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	54,  // 98: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	15,  // 99: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	89,  // 100: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	65,  // 101: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	15,  // 102: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	0,   // 103: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	23,  // 104: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	77,  // 105: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	77,  // 106: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	72,  // 107: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	73,  // 108: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	74,  // 109: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	127, // 110: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	76,  // 111: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	39,  // 112: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	23,  // 113: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	80,  // 114: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	81,  // 115: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	79,  // 116: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 117: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 118: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	23,  // 119: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	175, // 120: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	176, // 121: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	177, // 122: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	82,  // 123: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	18,  // 124: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	44,  // 125: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	80,  // 126: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 127: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	80,  // 128: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 129: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	68,  // 130: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 131: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	78,  // 132: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	178, // 133: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	73,  // 134: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	23,  // 135: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	23,  // 136: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	3,   // 137: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	23,  // 138: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	11,  // 139: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	23,  // 140: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	91,  // 141: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	15,  // 142: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	23,  // 143: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	19,  // 144: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	100, // 145: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	179, // 146: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	180, // 147: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	19,  // 148: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	103, // 149: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 150: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	181, // 151: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	182, // 152: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	19,  // 153: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	183, // 154: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	184, // 155: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	80,  // 156: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	185, // 157: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 158: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	19,  // 159: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 160: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 161: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 162: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 163: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 164: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	116, // 165: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	147, // 166: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	23,  // 167: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	121, // 168: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	122, // 169: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	123, // 170: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	124, // 171: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	130, // 172: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	131, // 173: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	56,  // 174: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	132, // 175: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	135, // 176: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	139, // 177: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	146, // 178: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	126, // 179: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	133, // 180: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	125, // 181: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	134, // 182: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	60,  // 183: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	61,  // 184: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	140, // 185: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	63,  // 186: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	145, // 187: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	135, // 188: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	136, // 189: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	137, // 190: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	138, // 191: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	119, // 192: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	120, // 193: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	26,  // 194: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	141, // 195: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	124, // 196: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	127, // 197: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	39,  // 198: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	128, // 199: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	129, // 200: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	142, // 201: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	43,  // 202: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	143, // 203: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	144, // 204: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	40,  // 205: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	62,  // 206: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	117, // 207: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	118, // 208: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	121, // 209: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	122, // 210: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 211: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	28,  // 212: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 213: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 214: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	186, // 215: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	187, // 216: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 217: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	68,  // 218: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	157, // 219: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	78,  // 220: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 221: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	87,  // 222: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	153, // 223: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	93,  // 224: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	148, // 225: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	151, // 226: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	156, // 227: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	75,  // 228: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	73,  // 229: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	90,  // 230: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	154, // 231: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 232: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	89,  // 233: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 234: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	150, // 235: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	149, // 236: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	152, // 237: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	23,  // 238: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	155, // 239: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	155, // 240: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	91,  // 241: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	91,  // 242: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	70,  // 243: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	71,  // 244: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	70,  // 245: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	107, // 246: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 247: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 248: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 249: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 250: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 251: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 252: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	253, // [253:253] is the sub-list for method output_type
+	253, // [253:253] is the sub-list for method input_type
+	253, // [253:253] is the sub-list for extension type_name
+	253, // [253:253] is the sub-list for extension extendee
+	0,   // [0:253] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -16077,7 +16898,7 @@ func file_orrery_proto_init() {
 		return
 	}
 	file_orrery_proto_msgTypes[1].OneofWrappers = []any{}
-	file_orrery_proto_msgTypes[20].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[22].OneofWrappers = []any{
 		(*Command_PutJob)(nil),
 		(*Command_DeleteJob)(nil),
 		(*Command_SetEnabled)(nil),
@@ -16107,14 +16928,21 @@ func file_orrery_proto_init() {
 		(*Command_Book)(nil),
 		(*Command_CancelBooking)(nil),
 		(*Command_Repair)(nil),
+		(*Command_WriteToken)(nil),
 	}
-	file_orrery_proto_msgTypes[32].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[34].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
 		(*Trigger_Chain)(nil),
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[112].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[62].OneofWrappers = []any{
+		(*WriteToken_Create)(nil),
+		(*WriteToken_Used)(nil),
+		(*WriteToken_Revoke)(nil),
+		(*WriteToken_RevokeBy)(nil),
+	}
+	file_orrery_proto_msgTypes[116].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -16153,6 +16981,9 @@ func file_orrery_proto_init() {
 		(*Request_ListBookings)(nil),
 		(*Request_ResourceUse)(nil),
 		(*Request_Repair)(nil),
+		(*Request_WriteToken)(nil),
+		(*Request_ListTokens)(nil),
+		(*Request_Identify)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -16160,7 +16991,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   181,
+			NumMessages:   188,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

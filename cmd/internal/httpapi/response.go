@@ -187,7 +187,7 @@ func withStatus(err error, status int) error {
 }
 
 var statuses = map[orrery.Code]int{
-	orrery.Invalid: http.StatusBadRequest, orrery.NotFound: http.StatusNotFound, orrery.Conflict: http.StatusConflict,
+	orrery.Invalid: http.StatusBadRequest, orrery.NotFound: http.StatusNotFound, orrery.Forbidden: http.StatusForbidden, orrery.Conflict: http.StatusConflict,
 	orrery.Unavailable: http.StatusServiceUnavailable, orrery.Unknown: http.StatusGatewayTimeout,
 }
 

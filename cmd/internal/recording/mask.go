@@ -26,6 +26,7 @@ var hidden = map[protoreflect.FullName]bool{
 	"orrery.v1.Result.output": true, "orrery.v1.Parent.output": true,
 	"orrery.v1.RunAttempt.secrets": true, "orrery.v1.Notification.secrets": true, "orrery.v1.PutSecret.sealed": true, "orrery.v1.SecretRecord.sealed": true,
 	"orrery.v1.SecretView.sealed": true, "orrery.v1.Values.sealed": true, "orrery.v1.JobTrigger.options": true, "orrery.v1.WatchedTrigger.secrets": true,
+	"orrery.v1.Scope.notify": true,
 }
 
 // notes lists the message fields whose values are masked only if they look like secrets.

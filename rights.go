@@ -1,0 +1,63 @@
+package orrery
+
+import (
+	"maps"
+	"slices"
+)
+
+// Role is what someone may do in a scope. Each role includes those before it.
+type Role uint8
+
+const (
+	RoleNone  Role = iota
+	RoleRead       // see jobs, executions, output, calendars and pauses
+	RoleRun        // run and cancel jobs
+	RoleWrite      // change them, and secrets
+	RoleAdmin      // change roles, receivers and tokens, and see the audit log
+)
+
+var roleNames = []string{"none", "read", "run", "write", "admin"}
+
+func (r Role) String() string { return roleNames[min(r, RoleAdmin)] }
+
+// ParseRole is the inverse of String, except for RoleNone. The error has code Invalid.
+func ParseRole(text string) (Role, error) {
+	if i := slices.Index(roleNames, text); i > 0 {
+		return Role(i), nil
+	}
+	return RoleNone, Invalidf("role %s: expected %s", quoted(text), orList(roleNames[1:]))
+}
+
+// AllScopes is the name of the cluster as a scope. A role in it applies to every scope, to whatever has
+// none, and to the cluster itself.
+const AllScopes = "*"
+
+// Rights are the roles of a caller, by scope. nil allows nothing.
+type Rights map[string]Role
+
+// May reports whether the caller has a role in a scope. What has no scope, "", needs the role in AllScopes.
+func (r Rights) May(role Role, scope string) bool { return r[AllScopes] >= role || r[scope] >= role }
+
+// Check returns nil if May allows it, or else an Error with code Forbidden that names the role and the scope.
+func (r Rights) Check(role Role, scope string) error {
+	switch {
+	case r.May(role, scope):
+		return nil
+	case scope == "" || scope == AllScopes:
+		return Errorf(Forbidden, "this needs the role %s in the whole cluster (scope *)", role)
+	}
+	return Errorf(Forbidden, "this needs the role %s in scope %s", role, quoted(scope))
+}
+
+// Where returns the scopes in which the caller was given at least a role, sorted.
+func (r Rights) Where(role Role) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(scope string) bool { return r[scope] < role })
+}
+
+// Within returns the rights that remain if the caller is confined to one scope. "" and AllScopes confine nothing.
+func (r Rights) Within(scope string) Rights {
+	if scope == "" || scope == AllScopes {
+		return r
+	}
+	return Rights{scope: max(r[AllScopes], r[scope])}
+}

@@ -1,0 +1,141 @@
+package orrery
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// MaxScopes is the maximum number of defined scopes in a cluster. Every server holds them all.
+	MaxScopes = 1000
+
+	// MaxTokens is the maximum number of tokens and logins in a cluster, together.
+	MaxTokens = 10_000
+
+	// MaxTokenLife is how long a token can be valid: those that nobody remembers still end.
+	MaxTokenLife = 366 * 24 * time.Hour
+
+	// Everyone is the group of all people who can log in.
+	Everyone = "*"
+
+	// AnyUser, alone in RunAs, lets jobs run as the member allows, even as the agent's own user.
+	AnyUser = "any"
+)
+
+// Scope defines a team's part of the cluster: where and as whom its jobs run, and who may do what. A scope
+// that jobs name but nobody has defined is only a label.
+type Scope struct {
+	Name        string // as for jobs, but not that of a role; or AllScopes, which only has Roles
+	Description string
+
+	Members map[string]string // tags that the members of its jobs must have, besides a job's own
+	RunAs   []string          // "user" or "user:group" that su may choose, the default first; or AnyUser
+	Secrets []string          // secrets without a scope that its jobs may use
+
+	Roles map[Role][]string // groups and email addresses, or Everyone
+
+	Notify     []string // receivers that replace the members', each "NAME URL" or "NAME URL KEY"
+	NotifyWhen News     // for jobs that set none; 0: the cluster's
+	OwnerEmail string   // for jobs that have none
+}
+
+// Validate returns nil, or the first of Problems.
+func (s Scope) Validate() error { return cmp.Or(s.Problems()...) }
+
+// Problems returns an Error with code Invalid for each part that has a mistake. Each begins with its field.
+// The lines of Notify are not parsed.
+func (s Scope) Problems() []error {
+	texts := slices.Concat(s.RunAs, s.Secrets, s.Notify, []string{s.OwnerEmail}, slices.Sorted(maps.Keys(s.Members)), slices.Sorted(maps.Values(s.Members)))
+	all := []error{CheckScopeName(s.Name), s.checkRunAs(), checkMemberTags(s.Members), Notify{When: s.NotifyWhen}.checkWhen(), Job{OwnerEmail: s.OwnerEmail}.checkOwner(ClusterConfig{})}
+	for _, name := range s.Secrets {
+		if err := CheckSecretName(name); err != nil {
+			all = append(all, Invalidf("secrets: %v", err))
+		}
+	}
+	for _, role := range slices.Sorted(maps.Keys(s.Roles)) {
+		if role == RoleNone || role > RoleAdmin {
+			all = append(all, Invalidf("role %d: expected %s", role, orList(roleNames[1:])))
+		} else if slices.ContainsFunc(s.Roles[role], func(who string) bool { return who == "" || who != strings.TrimSpace(who) }) {
+			all = append(all, Invalidf(`%s: an entry is empty, or begins or ends with a space: expected groups, email addresses, or "*"`, role))
+		}
+		texts = append(texts, s.Roles[role]...)
+	}
+	if s.Name == AllScopes && len(s.Members)+len(s.RunAs)+len(s.Secrets)+len(s.Notify)+len(s.OwnerEmail)+int(s.NotifyWhen) > 0 {
+		all = append(all, Invalidf(`scope "*": only takes admin, write, run and read; jobs without a scope follow the members' configuration`))
+	}
+	return withoutNil(append(all, checkDefinition("scope", s.Description, texts)))
+}
+
+// CheckScopeName checks the name of a scope that is to be defined. The error has code Invalid.
+func CheckScopeName(name string) error {
+	if _, err := ParseRole(name); err == nil || name == "proxy" {
+		return Invalidf("scope %q: is the name of a role; choose another, such as the team's", name)
+	}
+	if name == AllScopes {
+		return nil
+	}
+	return checkName("scope", name)
+}
+
+func (s Scope) checkRunAs() error {
+	switch {
+	case len(s.RunAs) == 0 && s.Name != AllScopes:
+		return Invalidf("run_as: missing: expected the system users that the jobs of the scope run as, or any for all that a member allows")
+	case len(s.RunAs) > 1 && slices.Contains(s.RunAs, AnyUser):
+		return Invalidf("run_as: any includes all other users; write either them or any")
+	}
+	for _, user := range s.RunAs {
+		if name, group, cut := strings.Cut(user, ":"); name == "" || cut && group == "" || strings.ContainsAny(user, ", \t\r\n\x00") {
+			return Invalidf("run_as %s: expected user or user:group, one in each entry", quoted(user))
+		}
+	}
+	return nil
+}
+
+// AllowsAnyUser reports whether jobs run as their member allows.
+func (s Scope) AllowsAnyUser() bool { return slices.Contains(s.RunAs, AnyUser) }
+
+// CheckJob returns an Error with code Invalid if a job asks for members or a user outside the scope.
+func (s Scope) CheckJob(j Job) error {
+	for _, key := range slices.Sorted(maps.Keys(s.Members)) {
+		if tag, has := tagOf(j.Tags, key); has && !(Placement{Tags: map[string]string{key: tag}}).Matches(s.Members) {
+			return Invalidf("tags[%s] %s: the jobs of scope %s run on members with %s=%s", quoted(key), quoted(tag), s.Name, key, s.Members[key])
+		}
+	}
+	su := strings.TrimSpace(j.ExecutorConfig["su"])
+	if su != "" && j.Executor == ExecutorShell && !s.AllowsAnyUser() && !slices.Contains(s.RunAs, su) {
+		return Invalidf("su %s: the jobs of scope %s run as %s", quoted(su), s.Name, orList(s.RunAs))
+	}
+	return nil
+}
+
+// Grant is a role that a person has in a scope, and the entry of its Roles that gives it.
+type Grant struct {
+	Scope string
+	Role  Role
+	Group string
+}
+
+// Grants returns the roles that the scope gives, highest first. Email addresses are in lower case: see [FoldGroup].
+func (s Scope) Grants() (all []Grant) {
+	for role := RoleAdmin; role > RoleNone; role-- {
+		for _, group := range s.Roles[role] {
+			all = append(all, Grant{s.Name, role, FoldGroup(group)})
+		}
+	}
+	return all
+}
+
+// FoldGroup returns the form in which groups and email addresses are compared: only addresses ignore case.
+func FoldGroup(group string) string {
+	if strings.Contains(group, "@") {
+		return strings.ToLower(group)
+	}
+	return group
+}
+
+// CheckTokenName checks the name of a token. The error has code Invalid.
+func CheckTokenName(name string) error { return checkName("token", name) }

@@ -1,0 +1,184 @@
+package store
+
+import (
+	"crypto/sha256"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A token has one role in one scope. A login is a token of a person: its roles are those that the scopes
+// give to the person's groups, as of each request. Only hashes are stored.
+
+const (
+	// expiredKept is how long a token stays after its end, so that its users can be told why it fails.
+	expiredKept = 7 * 24 * time.Hour
+
+	// loginsKept is how many logins one person has, the latest: nobody can use up those of everyone.
+	loginsKept = 32
+
+	// maxTokenBytes holds the 200 groups that providers send at most.
+	maxTokenBytes = 32 << 10
+
+	tokenBytesListed = 1 << 20
+)
+
+var (
+	tokenName    = fieldOf((*orrerypb.TokenRecord)(nil), "name")
+	tokenScope   = fieldOf((*orrerypb.TokenRecord)(nil), "scope")
+	tokenExpires = fieldOf((*orrerypb.TokenRecord)(nil), "expires_ns")
+	tokenAuthor  = fieldOf((*orrerypb.TokenRecord)(nil), "author")
+)
+
+func loadToken(t *tx, id uint64) *orrerypb.TokenRecord {
+	return load[orrerypb.TokenRecord](t, tokenKey(id))
+}
+
+// findTokens returns the tokens and logins whose stored records match, by id.
+func findTokens(t *tx, matches func(record string) bool) (found []*orrerypb.TokenRecord) {
+	t.scan(tokenSpace, "", func(key, value string) bool {
+		if matches(value) {
+			found = append(found, loadToken(t, lastNumber(key)))
+		}
+		return true
+	})
+	return found
+}
+
+func putToken(t *tx, token *orrerypb.TokenRecord) {
+	t.put(tokenKey(token.Id), encode(token))
+	t.put(hashKey(token.Hash), number(token.Id))
+}
+
+func dropTokens(t *tx, tokens []*orrerypb.TokenRecord) {
+	for _, token := range tokens {
+		t.del(tokenKey(token.Id))
+		t.del(hashKey(token.Hash))
+	}
+}
+
+func (c *transaction) writeToken(command *orrerypb.WriteToken) *orrerypb.Answer {
+	switch change := command.Change.(type) {
+	case *orrerypb.WriteToken_Create:
+		return c.createToken(change.Create)
+	case *orrerypb.WriteToken_Used:
+		if token := loadToken(c.t, change.Used); token != nil && token.UsedNs < c.at-c.at%day {
+			token.UsedNs = c.at - c.at%day
+			putToken(c.t, token)
+		}
+		return unchanged()
+	case *orrerypb.WriteToken_Revoke:
+		token := loadToken(c.t, change.Revoke)
+		if token == nil || !c.administers(token) {
+			return refuse(orrery.NotFound, "no token %d", change.Revoke)
+		}
+		return c.revoke(token)
+	case *orrerypb.WriteToken_RevokeBy:
+		who := orrery.FoldGroup(change.RevokeBy)
+		tokens := findTokens(c.t, func(record string) bool {
+			return orrery.FoldGroup(peekBytes(peekBytes(record, tokenAuthor), authorWho)) == who ||
+				peekBytes(record, tokenScope) == "" && orrery.FoldGroup(peekBytes(record, tokenName)) == who
+		})
+		if tokens = slices.DeleteFunc(tokens, func(t *orrerypb.TokenRecord) bool { return !c.administers(t) }); len(tokens) == 0 {
+			return refuse(orrery.NotFound, "no token or login of %q", change.RevokeBy)
+		}
+		return c.revoke(tokens...)
+	}
+	return refuse(orrery.Invalid, "token: expected one to create or to revoke")
+}
+
+// administers reports whether the author may revoke a token or login. Everyone may end their own.
+func (c *transaction) administers(token *orrerypb.TokenRecord) bool {
+	return c.rights.May(orrery.RoleAdmin, token.Scope) || token.Id == c.author.GetToken()
+}
+
+func (c *transaction) createToken(request *orrerypb.TokenRecord) *orrerypb.Answer {
+	if err := c.checkToken(request); err != nil {
+		return refusal(err)
+	}
+	dropTokens(c.t, findTokens(c.t, func(record string) bool {
+		expires, isLogin := int64(peekNumber(record, tokenExpires)), peekBytes(record, tokenScope) == ""
+		return expires <= c.at && (isLogin || expires+int64(expiredKept) <= c.at)
+	}))
+	same := findTokens(c.t, func(record string) bool {
+		return peekBytes(record, tokenName) == request.Name && peekBytes(record, tokenScope) == request.Scope
+	})
+	if request.Scope == "" {
+		same = same[:max(0, len(same)+1-loginsKept)]
+	} else if len(same) > 0 && same[0].ExpiresNs > c.at {
+		return refuse(orrery.Conflict, "scope %s already has a token %q: choose another name, or revoke that one first", request.Scope, request.Name)
+	}
+	if c.t.kv.count(tokenSpace)-len(same) >= orrery.MaxTokens {
+		return refuse(orrery.Conflict, "the cluster has %d tokens and logins, which is the most it keeps; revoke one first", orrery.MaxTokens)
+	}
+	dropTokens(c.t, same)
+	c.meta.LastToken++
+	token := proto.CloneOf(request)
+	token.Id, token.CreatedNs, token.UsedNs, token.Author = c.meta.LastToken, c.at, 0, c.author
+	putToken(c.t, token)
+	c.addAudit(&orrerypb.AuditRecord{Action: either(token.Scope == "", ActionLogIn, ActionCreateToken), About: token.Name, Scope: token.Scope})
+	return &orrerypb.Answer{Changed: true, Tokens: []uint64{token.Id}}
+}
+
+func (c *transaction) checkToken(t *orrerypb.TokenRecord) error {
+	_, taken := c.t.get(hashKey(t.GetHash()))
+	switch role := orrery.Role(t.GetRole()); {
+	case len(t.GetHash()) != sha256.Size || taken:
+		return orrery.Invalidf("token: expected the SHA-256 of a new token")
+	case t.ExpiresNs <= c.at || t.ExpiresNs > c.at+int64(orrery.MaxTokenLife):
+		return orrery.Invalidf("expires: expected a time in the future, at most a year ahead")
+	case t.Scope == "" && (t.Name == "" || t.Role != 0 || t.Proxy || proto.Size(t) > maxTokenBytes):
+		return orrery.Invalidf("login: expected a person, without a role, and at most %d bytes of groups", maxTokenBytes)
+	case t.Scope == "":
+		return nil
+	case t.Role == 0 || t.Role > uint32(orrery.RoleAdmin) || len(t.Groups) > 0:
+		return orrery.Invalidf("token %q: expected the role read, run, write or admin, and no groups", t.Name)
+	case t.Proxy && (t.Scope != orrery.AllScopes || role != orrery.RoleAdmin):
+		return orrery.Invalidf("token %q: the role proxy is worth admin in the whole cluster, and takes no scope", t.Name)
+	case t.Scope != orrery.AllScopes && c.s.catalog.Scope(t.Scope) == nil:
+		return orrery.Invalidf("token %q: scope %q is not defined: define it first, with orrery job apply", t.Name, t.Scope)
+	}
+	return orrery.CheckTokenName(t.Name)
+}
+
+func (c *transaction) revoke(tokens ...*orrerypb.TokenRecord) *orrerypb.Answer {
+	answer := &orrerypb.Answer{Changed: true}
+	dropTokens(c.t, tokens)
+	for _, token := range tokens {
+		answer.Tokens = append(answer.Tokens, token.Id)
+		c.addAudit(&orrerypb.AuditRecord{Action: either(token.Scope == "", ActionEndLogin, ActionRevokeToken), About: token.Name, Scope: token.Scope})
+	}
+	c.emit(&orrerypb.Event{Kind: EventTokensRevoked, Count: uint64(len(tokens))})
+	return answer
+}
+
+// tokens lists the tokens of the scopes that the reader administers. Logins belong to the cluster.
+func (q query) tokens(req *orrerypb.ListTokensRequest, r *orrerypb.Response) {
+	bytes := 0
+	q.t.scan(tokenSpace, tokenKey(req.After+1), func(key, value string) bool {
+		if r.Cut = bytes > tokenBytesListed; !r.Cut && q.rights.May(orrery.RoleAdmin, peekBytes(value, tokenScope)) {
+			token := loadToken(q.t, lastNumber(key))
+			token.Hash = nil
+			r.Tokens, bytes = append(r.Tokens, token), bytes+len(value)
+		}
+		return !r.Cut
+	})
+}
+
+// identify returns the token with a hash, even if it has expired, and its roles; or else those of the author.
+func (q query) identify(hash []byte, author *orrerypb.Author, r *orrerypb.Response) (err error) {
+	r.Scoped = q.s.catalog.Scoped()
+	if id, ok := q.t.get(hashKey(hash)); ok {
+		token := loadToken(q.t, parseNumber(id))
+		token.Hash = nil
+		r.Tokens, author = append(r.Tokens, token), &orrerypb.Author{Way: WayToken, Token: token.Id}
+	} else if len(hash) > 0 {
+		return nil
+	}
+	r.Grants, err = q.s.grantsOf(q.t, author, 0)
+	return err
+}
