@@ -302,7 +302,7 @@ func TestACalendarMustExistWhileItIsUsed(t *testing.T) {
 	refused(list, orrery.Invalid, `job a: days: no calendar "holidays"`)
 	refused(putPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour, Days: days}), orrery.Invalid, `no calendar "holidays"`)
 	refused(putHolidays(32), orrery.Invalid, "2026-03-32")
-	refused(deleteNamed("holiday", "holidays"), orrery.Invalid, "expected calendar, pause or resource")
+	refused(deleteNamed("holiday", "holidays"), orrery.Invalid, "expected calendar, pause, resource or scope")
 	refused(resumePause("p", 9), orrery.Invalid, "skip, once, all")
 	if def, _ := w.state.InForce("fine"); def != nil {
 		t.Error("a part of the list was written")
