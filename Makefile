@@ -114,8 +114,9 @@ packages-test: ## install, upgrade, remove and purge this platform's packages un
 	.ci/packages
 
 .PHONY: manifests
-manifests: ## render deploy/kubernetes, validate its objects and references, and run its setup commands
-	go run -modfile=deploy/tools.mod cmd/internal/manifests/check.go | .ci/kubernetes
+# Kubernetes' types are most of the build, and need no optimization here.
+manifests: ## validate deploy/kubernetes and the chart, check that they are equal, and run the setup commands
+	go run -modfile=deploy/tools.mod -gcflags='k8s.io/...=-N -l -dwarf=false' cmd/internal/manifests/*.go | .ci/kubernetes
 
 .PHONY: image
 image: ## build the container image orrery; it has a shell if the host has a static busybox

@@ -1,9 +1,8 @@
 //go:build ignore
 
 // Command check renders deploy/kubernetes as kubectl apply -k does, decodes each object strictly, checks the
-// references between them, and prints the result. Its dependencies are in deploy/tools.mod:
-//
-//	go run -modfile=deploy/tools.mod cmd/internal/manifests/check.go
+// references between them, and prints the result. It also checks deploy/helm. Its dependencies are in
+// deploy/tools.mod; run it with make manifests.
 package main
 
 import (
@@ -14,11 +13,13 @@ import (
 
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
+	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/kustomize/api/krusty"
+	"sigs.k8s.io/kustomize/api/resmap"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
 )
@@ -32,18 +33,31 @@ func main() {
 	fmt.Print(text)
 }
 
-// objects holds the rendered objects by kind.
-type objects struct {
-	services []core.Service
-	servers  []apps.StatefulSet
-	budgets  []policy.PodDisruptionBudget
-}
-
 func render(folder string) (string, error) {
 	rendered, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), folder)
 	if err != nil {
 		return "", err
 	}
+	if err := checkObjects(rendered); err != nil {
+		return "", err
+	}
+	if err := checkChart(rendered); err != nil {
+		return "", fmt.Errorf("chart: %w", err)
+	}
+	text, err := rendered.AsYaml()
+	return string(text), err
+}
+
+// objects holds the rendered objects by kind.
+type objects struct {
+	services  []core.Service
+	sets      []apps.StatefulSet // the servers, then any agents
+	budgets   []policy.PodDisruptionBudget
+	secrets   []core.Secret
+	ingresses []networking.Ingress
+}
+
+func checkObjects(rendered resmap.ResMap) error {
 	var all objects
 	for _, r := range rendered.Resources() {
 		text, err := r.AsYAML()
@@ -51,17 +65,34 @@ func render(folder string) (string, error) {
 			err = all.add(r.GetKind(), text)
 		}
 		if err != nil {
-			return "", fmt.Errorf("%s %s: %w", r.GetKind(), r.GetName(), err)
+			return fmt.Errorf("%s %s: %w", r.GetKind(), r.GetName(), err)
 		}
 	}
-	if len(all.servers) != 1 || len(all.budgets) != 1 {
-		return "", fmt.Errorf("%d stateful sets and %d budgets, want one of each", len(all.servers), len(all.budgets))
+	if len(all.sets) == 0 || len(all.budgets) != 1 {
+		return fmt.Errorf("%d stateful sets and %d budgets, want a budget for the first set", len(all.sets), len(all.budgets))
 	}
-	if err := all.checkReferences(); err != nil {
-		return "", err
+	var errs []error
+	if !selects(all.budgets[0].Spec.Selector, all.sets[0]) {
+		errs = append(errs, errors.New("the budget does not match the servers"))
 	}
-	text, err := rendered.AsYaml()
-	return string(text), err
+	for _, s := range all.services {
+		if !slices.ContainsFunc(all.sets, func(set apps.StatefulSet) bool { return serves(s, set) }) {
+			errs = append(errs, fmt.Errorf("service %s matches no pods", s.Name))
+		}
+	}
+	for _, set := range all.sets {
+		errs = append(errs, all.checkReferences(set))
+	}
+	return errors.Join(errs...)
+}
+
+func selects(selector *meta.LabelSelector, set apps.StatefulSet) bool {
+	s, err := meta.LabelSelectorAsSelector(selector)
+	return err == nil && !s.Empty() && s.Matches(labels.Set(set.Spec.Template.Labels))
+}
+
+func serves(s core.Service, set apps.StatefulSet) bool {
+	return selects(&meta.LabelSelector{MatchLabels: s.Spec.Selector}, set)
 }
 
 func (o *objects) add(kind string, text []byte) error {
@@ -69,9 +100,15 @@ func (o *objects) add(kind string, text []byte) error {
 	case "Service":
 		return add(&o.services, text)
 	case "StatefulSet":
-		return add(&o.servers, text)
+		return add(&o.sets, text)
 	case "PodDisruptionBudget":
 		return add(&o.budgets, text)
+	case "Secret":
+		return add(&o.secrets, text)
+	case "Ingress":
+		return add(&o.ingresses, text)
+	case "ServiceMonitor": // its type would need the Prometheus operator's module
+		return nil
 	}
 	return errors.New("unsupported kind")
 }
@@ -85,13 +122,13 @@ func add[T any](all *[]T, text []byte) error {
 }
 
 // checkReferences reports selectors, ports and volumes that refer to nothing.
-func (o *objects) checkReferences() error {
+func (o *objects) checkReferences(members apps.StatefulSet) error {
 	var errs []error
 	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	set := o.servers[0].Spec
+	set := members.Spec
 	pod := set.Template
-	for _, selector := range []*meta.LabelSelector{set.Selector, o.budgets[0].Spec.Selector, pod.Spec.TopologySpreadConstraints[0].LabelSelector} {
-		if s, err := meta.LabelSelectorAsSelector(selector); err != nil || s.Empty() || !s.Matches(labels.Set(pod.Labels)) {
+	for _, selector := range []*meta.LabelSelector{set.Selector, pod.Spec.TopologySpreadConstraints[0].LabelSelector} {
+		if !selects(selector, members) {
 			fail("the selector %v does not match the pods, %v", selector, pod.Labels)
 		}
 	}
@@ -113,10 +150,10 @@ func (o *objects) checkReferences() error {
 	}
 	headless := false
 	for _, s := range o.services {
-		headless = headless || s.Name == set.ServiceName && s.Spec.ClusterIP == core.ClusterIPNone && s.Spec.PublishNotReadyAddresses
-		if !labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(pod.Labels)) || len(s.Spec.Selector) == 0 {
-			fail("service %s does not match the pods", s.Name)
+		if !serves(s, members) {
+			continue
 		}
+		headless = headless || s.Name == set.ServiceName && s.Spec.ClusterIP == core.ClusterIPNone && s.Spec.PublishNotReadyAddresses
 		for _, p := range s.Spec.Ports {
 			if target := p.TargetPort; !slices.Contains(ports, target) && (target != intstr.IntOrString{} || !slices.Contains(ports, intstr.FromInt32(p.Port))) {
 				fail("service %s targets port %v, which the container does not expose", s.Name, target)

@@ -1,0 +1,4 @@
+apiVersion: v2
+name: orrery
+description: Distributed job scheduler
+version: 1.0.0

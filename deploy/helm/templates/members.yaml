@@ -1,0 +1,120 @@
+{{- $release := .Release.Name }}
+{{- $config := .Values.config }}
+{{- $stopTimeout := get $config "stop-timeout" | default "110s" | toString }}
+{{- $epoch := toDate "2006" "2000" }}
+{{- $stopSeconds := sub (mustDateModify $stopTimeout $epoch | unixEpoch) (unixEpoch $epoch) }}
+{{- $hosts := concat (list $release "*.svc.cluster.local" .Values.ingress.host) (get $config "http-hosts" | join "," | splitList ",") | compact }}
+{{- range $server := list true false }}
+{{- $name := $server | ternary $release (print $release "-agent") }}
+{{- with $.Values }}
+{{- if or $server .agents }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {app.kubernetes.io/name: {{ $name }}}
+spec:
+  serviceName: {{ $server | ternary (print $release "-members") $name }}
+  replicas: {{ $server | ternary .servers .agents }}
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app.kubernetes.io/name: {{ $name }}}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: {{ $name }}}
+      {{- if $config }}
+      annotations: {checksum/config: {{ toJson $config | sha256sum | quote }}}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      shareProcessNamespace: true
+      terminationGracePeriodSeconds: {{ add $stopSeconds 10 }}
+      {{- range $field, $value := pick . "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
+      {{- if $value }}
+      {{ $field }}: {{ toJson $value }}
+      {{- end }}
+      {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: {{ $name }}}
+      containers:
+        - name: orrery
+          image: {{ print .image.repository ":" .image.tag | quote }}
+          imagePullPolicy: {{ .image.pullPolicy }}
+          env:
+            {{- if $server }}
+            - {name: ORRERY_SERVER, value: "true"}
+            - {name: ORRERY_BOOTSTRAP_EXPECT, value: {{ quote .servers }}}
+            {{- end }}
+            - {name: ORRERY_RETRY_JOIN, value: {{ $release }}-members}
+            - {name: ORRERY_RETRY_INTERVAL, value: {{ get $config "retry-interval" | default "5s" | quote }}}
+            - {name: ORRERY_ENCRYPT_FILE, value: /etc/orrery/encrypt}
+            - {name: ORRERY_API_TOKEN_FILE, value: /etc/orrery/api-token}
+            - {name: ORRERY_HTTP_HOSTS, value: {{ join "," $hosts | quote }}}
+            - {name: ORRERY_STOP_TIMEOUT, value: {{ quote $stopTimeout }}}
+            - name: ORRERY_BIND_ADDR
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+          ports:
+            - {name: http, containerPort: 8080}
+            - {name: gossip, containerPort: 8946}
+            - {name: gossip-udp, containerPort: 8946, protocol: UDP}
+            - {name: rpc, containerPort: 6868}
+          {{- $scheme := empty (get $config "tls-http-cert-file") | ternary "" ", scheme: HTTPS" }}
+          livenessProbe:
+            httpGet: {path: /health/live, port: http{{ $scheme }}}
+            timeoutSeconds: 3
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /health/ready, port: http{{ $scheme }}}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          resources: {{ toJson .resources }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+            - {name: secret, mountPath: /etc/orrery, readOnly: true}
+            {{- range .extraVolumes }}
+            - {{ pick . "name" "mountPath" "subPath" "readOnly" | toJson }}
+            {{- end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        - name: secret
+          {{- if $config }}
+          projected:
+            sources: [{secret: {name: {{ quote .secret }}}}, {secret: {name: {{ $release }}-config}}]
+            defaultMode: 0440
+          {{- else }}
+          secret: {secretName: {{ quote .secret }}, defaultMode: 0440}
+          {{- end }}
+        {{- range .extraVolumes }}
+        - {{ omit . "mountPath" "subPath" "readOnly" | toJson }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+        labels: {app.kubernetes.io/name: {{ $name }}}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote .persistence.size }}}
+{{- end }}
+{{- end }}
+{{- end }}

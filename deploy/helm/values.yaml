@@ -1,0 +1,47 @@
+# With these values, a release named orrery equals deploy/kubernetes. See docs/install.md.
+
+image:
+  repository: orrery
+  tag: latest
+  pullPolicy: IfNotPresent # Always would ignore an image that was loaded onto the node
+imagePullSecrets: []
+
+# Members that store the state and run jobs: 1, 3 or 5. Before you lower this or agents, run `orrery leave` in the
+# pods that will go.
+servers: 3
+# Members that only run jobs.
+agents: 0
+
+# Keys of orrery.yml for all members, such as timezone: Europe/Berlin. A change restarts the pods one at a time.
+config: {}
+
+# An existing secret with the keys encrypt and api-token. It is mounted at /etc/orrery.
+secret: orrery
+
+# The disk of each member. Kubernetes does not allow changing it in an upgrade.
+persistence:
+  size: 5Gi
+  storageClass: "" # the cluster's default
+
+resources:
+  requests: {cpu: 250m, memory: 256Mi} # add what your jobs need
+
+ingress:
+  host: "" # no ingress without one
+  className: ""
+  tlsSecret: ""
+  annotations: {}
+
+# For the Prometheus operator.
+serviceMonitor:
+  enabled: false
+  tokenSecret: "" # a secret whose key token is an API token; not needed with metrics-anonymous
+  tlsConfig: {} # with tls-http-cert-file: ca and serverName, since pods are scraped by address
+  labels: {}
+
+nodeSelector: {}
+tolerations: []
+affinity: {}
+
+# Volumes of a pod, each with a mountPath, such as {name: scripts, mountPath: /scripts, configMap: {name: scripts}}.
+extraVolumes: []
