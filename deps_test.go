@@ -140,7 +140,8 @@ func breaches(s source) []string {
 	return found
 }
 
-// cmdBreaches holds what binds cmd too: the agent does not carry the simulator.
+// cmdBreaches holds what binds cmd too: the agent does not carry the simulator, and the public client
+// imports only the standard library.
 func cmdBreaches(s source, fset *token.FileSet, file *ast.File) []string {
 	var found []string
 	for _, spec := range file.Imports {
@@ -149,6 +150,9 @@ func cmdBreaches(s source, fset *token.FileSet, file *ast.File) []string {
 		agent := strings.HasPrefix(s.path, "cmd/orrery/")
 		if agent && isOurs && (ours == "netsim" || ours == "sim" || strings.HasPrefix(ours, "sim/")) {
 			found = append(found, fmt.Sprintf("%s:%d: the agent may not import %s", s.path, fset.Position(spec.Pos()).Line, name))
+		}
+		if first, _, _ := strings.Cut(name, "/"); path.Dir(s.path) == "cmd/client" && strings.Contains(first, ".") {
+			found = append(found, fmt.Sprintf("%s:%d: the client may import only the standard library, not %s", s.path, fset.Position(spec.Pos()).Line, name))
 		}
 	}
 	return found
@@ -306,6 +310,7 @@ func TestPlantedBreachesAreFound(t *testing.T) {
 		"a network that knows jobs":   {"netsim/x.go", in("", `"github.com/orrery-scheduler/orrery"`), "netsim may not import github.com/orrery-scheduler/orrery"},
 		"the world from outside":      {"actors/x.go", in("", `"github.com/orrery-scheduler/orrery/cmd/sim"`), "actors may not import github.com/orrery-scheduler/orrery/cmd/sim"},
 		"a folder nobody knows":       {"util/x.go", in(""), "not in the table of imports"},
+		"a client with the domain":    {"cmd/client/x.go", in("", `"net/http"`, `"github.com/orrery-scheduler/orrery"`), "only the standard library"},
 		"an agent with a simulator":   {"cmd/orrery/main.go", in("", `"github.com/orrery-scheduler/orrery/sim"`), "the agent may not import github.com/orrery-scheduler/orrery/sim"},
 	}
 	for name, p := range planted {

@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
+	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
@@ -188,7 +188,7 @@ func executionLogsCommand() *cobra.Command {
 		if !follow {
 			return c.Output(cmd.Context(), job, id, cmd.OutOrStdout())
 		}
-		return followOutput(cmd, c, job, id)
+		return followExecution(cmd, c, job, id, false)
 	})
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "follow the output until the execution ends")
 	return cmd
@@ -209,9 +209,9 @@ func executionWaitCommand() *cobra.Command {
 		Short: "Wait until an execution ends",
 		Long:  "Wait until an execution ends, and exit with 1 if it failed. JOB alone selects the job's latest execution.",
 	}, byJob, func(cmd *cobra.Command, c *client.Client, job, id string) error {
-		x, err := await(cmd, c, job, id, (*api.Execution).Closed)
+		x, err := c.Wait(cmd.Context(), job, id)
 		if err != nil {
-			return reportWithoutHistory(cmd, c, job, id, err)
+			return explainWaitError(cmd, c, job, id, err)
 		}
 		return reportOutcome(cmd, x)
 	})
@@ -272,53 +272,11 @@ func explainExecution(ctx context.Context, c *client.Client, names []string) (ap
 // pollInterval is the interval for checking an execution.
 const pollInterval = 250 * time.Millisecond
 
-// waitHintDelay is how long an execution may wait before the reason is printed.
-const waitHintDelay = 2 * time.Second
-
-// await polls an execution until wanted returns true, and prints to stderr what the execution is waiting for.
-func await(cmd *cobra.Command, c *client.Client, job, id string, wanted func(*api.Execution) bool) (api.Execution, error) {
-	ctx, hint := cmd.Context(), waitHint{out: cmd.ErrOrStderr(), after: time.Now().Add(waitHintDelay)}
-	for {
-		x, err := c.Execution(ctx, job, id)
-		if err != nil || wanted(&x) {
-			return x, err
-		}
-		hint.print(&x, time.Now())
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
-			return x, exitError{exitFailed, fmt.Errorf("stopped waiting: execution %s is %s", id, x.State)}
-		}
-	}
-}
-
-// waitHint prints why an execution has not started, each reason once.
-type waitHint struct {
-	out     io.Writer
-	after   time.Time // print nothing earlier
-	printed map[string]bool
-}
-
-func (h *waitHint) print(x *api.Execution, now time.Time) {
-	if now.Before(h.after) {
-		return
-	}
-	why := x.WaitsFor
-	if why == "" || h.printed[why] {
-		return
-	}
-	if h.printed == nil {
-		h.printed = map[string]bool{}
-	}
-	h.printed[why] = true
-	fmt.Fprintf(h.out, "execution %s is waiting: %s\n", x.ID, why)
-}
-
 // reportOutcome prints how an execution ended, or returns that as an error if it failed.
-func reportOutcome(cmd *cobra.Command, x api.Execution) error {
+func reportOutcome(cmd *cobra.Command, x public.Execution) error {
 	text := fmt.Sprintf("execution %s: %s", x.ID, x.State)
 	if x.Reason != "" {
-		text += ", " + x.Ending()
+		text += ", " + (&api.Execution{Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName}).Ending()
 	}
 	if x.Success {
 		fmt.Fprintln(cmd.ErrOrStderr(), text)
@@ -327,62 +285,45 @@ func reportOutcome(cmd *cobra.Command, x api.Execution) error {
 	return exitError{exitFailed, errors.New(text)}
 }
 
-// followExecution shows the output of all parts of an execution, one after the other. It returns an error if
-// one failed. Since output is kept, nothing is lost while another part is shown.
-func followExecution(cmd *cobra.Command, c *client.Client, job, id string) error {
-	x, err := await(cmd, c, job, id, hasStarted)
-	if err != nil {
-		return reportWithoutHistory(cmd, c, job, id, err)
-	}
-	var failed error
-	for slot := range max(1, len(x.Members)) {
-		part := id
-		if len(x.Members) > 1 {
-			part = fmt.Sprintf("%s.%d", id, slot)
-			fmt.Fprintf(cmd.ErrOrStderr(), "on %s:\n", x.Members[slot])
+// followExecution shows the output of an execution until it ends: of its first part, or of all, one after the other.
+// It returns an error if one failed. Since output is kept, nothing is lost while another part is shown.
+func followExecution(cmd *cobra.Command, c *client.Client, job, id string, allParts bool) (failed error) {
+	stderr, shown := cmd.ErrOrStderr(), ""
+	for u, err := range c.Watch(cmd.Context(), job, id) {
+		if err != nil {
+			return errors.Join(failed, explainWaitError(cmd, c, job, id, err))
 		}
-		failed = errors.Join(failed, followOutput(cmd, c, job, part))
+		if allParts && len(u.Part.Members) > 1 && u.Part.ID != shown {
+			shown = u.Part.ID
+			fmt.Fprintf(stderr, "on %s:\n", u.Part.NodeName)
+		}
+		switch {
+		case u.Kind == public.AttemptStarted && u.Attempt > 1:
+			fmt.Fprintf(stderr, "attempt %d:\n", u.Attempt)
+		case u.Kind == public.Output && u.Stream == "stderr":
+			_, err = stderr.Write(u.Data)
+		case u.Kind == public.Output:
+			_, err = cmd.OutOrStdout().Write(u.Data)
+		case u.Kind == public.OutputLost:
+			fmt.Fprintf(stderr, "%s\n", u.Data)
+		case u.Kind == public.PartEnded:
+			if failed = errors.Join(failed, reportOutcome(cmd, u.Part)); !allParts {
+				return failed
+			}
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return failed
 }
 
-// hasStarted reports whether an execution has an attempt or has ended without one.
-func hasStarted(x *api.Execution) bool { return x.Attempt > 0 || x.Closed() }
-
-// followOutput shows the output of each attempt of a part until the part ends. It returns an error
-// if the part failed.
-func followOutput(cmd *cobra.Command, c *client.Client, job, id string) error {
-	for shown := 0; ; {
-		x, err := await(cmd, c, job, id, func(x *api.Execution) bool { return x.Attempt > shown || x.Closed() })
-		switch {
-		case err != nil:
-			return reportWithoutHistory(cmd, c, job, id, err)
-		case x.Attempt <= shown:
-			return reportOutcome(cmd, x)
-		}
-		if shown = max(shown+1, x.FirstAttempt()); shown > 1 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "attempt %d:\n", shown)
-		}
-		err = followAttempt(cmd, c, job, id, shown, "", func(o httpapi.OutputEvent) error {
-			to := cmd.OutOrStdout()
-			if o.Stream == "stderr" {
-				to = cmd.ErrOrStderr()
-			}
-			_, err := to.Write(o.Bytes())
-			return err
-		})
-		if err != nil && cmd.Context().Err() != nil {
-			return exitError{exitFailed, errors.New("stopped following: the execution continues")}
-		}
-		if err != nil {
-			return reportWithoutHistory(cmd, c, job, id, err)
-		}
+// explainWaitError handles an interruption, and NotFound for a job that keeps no history: it reports the status of
+// the job's latest run instead. Other errors are returned unchanged.
+func explainWaitError(cmd *cobra.Command, c *client.Client, job, id string, err error) error {
+	if cmd.Context().Err() != nil {
+		return exitError{exitFailed, fmt.Errorf("stopped waiting: execution %s continues", id)}
 	}
-}
-
-// reportWithoutHistory handles NotFound for a job that keeps no history: it reports the status of the job's latest run
-// instead. Other errors are returned unchanged.
-func reportWithoutHistory(cmd *cobra.Command, c *client.Client, job, id string, err error) error {
 	if orrery.CodeOf(err) != orrery.NotFound {
 		return err
 	}

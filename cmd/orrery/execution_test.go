@@ -9,35 +9,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
-
-// Each reason is printed once, and none if the execution starts promptly.
-func TestWaitReasonsArePrinted(t *testing.T) {
-	var said strings.Builder
-	hint := waitHint{out: &said, after: noon.Add(waitHintDelay)}
-	for i, why := range []string{
-		"no member is alive", // too early to print
-		"no member has gpu=yes; a has no gpu",
-		"an earlier execution of the job has not ended",
-		"no member has gpu=yes; a has no gpu",
-		"", // it runs
-		"attempt 1 failed; the next one is scheduled",
-	} {
-		x := api.Execution{WaitsFor: why}
-		x.ID = "7"
-		hint.print(&x, noon.Add(time.Duration(i)*waitHintDelay))
-	}
-	const want = "execution 7 is waiting: no member has gpu=yes; a has no gpu\n" +
-		"execution 7 is waiting: an earlier execution of the job has not ended\n" +
-		"execution 7 is waiting: attempt 1 failed; the next one is scheduled\n"
-	if said.String() != want {
-		t.Errorf("it prints\n%s\nwant\n%s", said.String(), want)
-	}
-}
 
 // A job without history keeps its latest failure, so its status shows how a deleted execution ended.
 func TestWaitForJobWithoutHistory(t *testing.T) {

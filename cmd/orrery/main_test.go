@@ -319,9 +319,10 @@ func (f *fakeAgent) execution(w http.ResponseWriter, r *http.Request) {
 			sampleExecution(id, 0, "queued"), sampleExecution(id, 1, "running"), sampleExecution(id, 1, "backoff"), sampleExecution(id, 1, "backoff"), sampleExecution(id, 2, "running"), sampleExecution(id, 2, "succeeded"),
 		}[min(f.polls, 6)-1]
 	case "14", "14.0", "14.1":
-		x = sampleExecution(id, 1, "succeeded")
+		x = sampleExecution("14.0", 1, "succeeded")
 		if id == "14.1" {
 			x = sampleExecution(id, 1, "failed")
+			x.NodeName = "two"
 		}
 		x.Members = []string{"one", "two"}
 	default:

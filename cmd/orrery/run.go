@@ -94,7 +94,7 @@ func showStarted(cmd *cobra.Command, c *client.Client, job, id string, wait bool
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "execution %s of %s\n", id, job)
 	printer.AllowColours(cmd.OutOrStdout(), cmd.ErrOrStderr())
-	return followExecution(cmd, c, job, id)
+	return followExecution(cmd, c, job, id, true)
 }
 
 // bookingWaiting is the state of a booking that has not become an execution yet.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"maps"
 	"mime/multipart"
 	"net/http"
 	"net/url"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
@@ -136,16 +136,8 @@ func (c *Client) Run(ctx context.Context, name string) (execution string, err er
 
 // RunWith is Run for a date such as 2027-05-06, with values for the job's parameters. The date "" is today.
 func (c *Client) RunWith(ctx context.Context, name, date string, values map[string]string) (execution string, err error) {
-	v := query("date", date)
-	maps.Copy(v, flag("strict", len(values) > 0))
-	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: jobPath(name, "run"), query: v}, valuesBody(values), nil)
-	if err != nil {
-		return "", err
-	}
-	if execution = header.Get("X-Orrery-Execution"); execution == "" {
-		return "", orrery.Errorf(orrery.Internal, "run %s: the response from %s has no execution id: is it an Orrery agent?", name, c.base)
-	}
-	return execution, nil
+	run, err := c.public.Run(ctx, name, public.Date(date), public.Params(values))
+	return run.ID, c.convert(err)
 }
 
 // Next returns the next due times of a job.
@@ -186,7 +178,7 @@ func (c *Client) Executions(ctx context.Context, q ExecutionQuery) (found []api.
 		}
 		v.Set("limit", strconv.Itoa(limit))
 		var page []api.Execution
-		header, err := c.roundTrip(ctx, call{method: http.MethodGet, path: path, query: v}, nil, &page)
+		header, err := c.roundTrip(ctx, public.Request{Path: path, Query: v}, &page)
 		found = append(found, page...)
 		if more = header.Get("X-Orrery-More"); err != nil || more == "" || q.Limit > 0 && len(found) >= q.Limit {
 			return found, err
@@ -260,14 +252,14 @@ func (c *Client) Agent(ctx context.Context) (agent api.Agent, err error) {
 // Leave makes the server leave the cluster permanently once its running jobs have ended; with now it ends
 // them. It returns the server's name.
 func (c *Client) Leave(ctx context.Context, now bool) (member string, err error) {
-	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/leave", query: flag("now", now), once: true}, nil, nil)
+	header, err := c.roundTrip(ctx, public.Request{Method: http.MethodPost, Path: "/v1/leave", Query: flag("now", now), Once: true}, nil)
 	return header.Get(headerMember), err
 }
 
 // Join makes the server rejoin the cluster that it left, or cancels a pending leave. It returns the server's
 // name.
 func (c *Client) Join(ctx context.Context) (member string, err error) {
-	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/join", once: true}, nil, nil)
+	header, err := c.roundTrip(ctx, public.Request{Method: http.MethodPost, Path: "/v1/join", Once: true}, nil)
 	return header.Get(headerMember), err
 }
 
@@ -292,7 +284,7 @@ func (c *Client) RemovePeer(ctx context.Context, id string) error {
 
 // TransferLeader makes the leader transfer its leadership.
 func (c *Client) TransferLeader(ctx context.Context) error {
-	_, err := c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/raft/transfer-leader", once: true}, nil, nil)
+	_, err := c.roundTrip(ctx, public.Request{Method: http.MethodPost, Path: "/v1/raft/transfer-leader", Once: true}, nil)
 	return err
 }
 
@@ -302,9 +294,9 @@ func (c *Client) Snapshot(ctx context.Context, to io.Writer) error {
 }
 
 func (c *Client) download(ctx context.Context, path string, query url.Values, to io.Writer) error {
-	response, err := c.send(ctx, call{
-		method: http.MethodGet, path: path, query: query, allowStale: true,
-		header: http.Header{"Accept": {"application/octet-stream, application/problem+json"}},
+	response, err := c.open(ctx, public.Request{
+		Path: path, Query: query, Stale: true,
+		Header: http.Header{"Accept": {"application/octet-stream, application/problem+json"}},
 	})
 	if err != nil {
 		return err
@@ -346,9 +338,9 @@ func (c *Client) PlanRestore(ctx context.Context, from io.Reader) (plan api.Rest
 }
 
 func (c *Client) upload(ctx context.Context, path string, query url.Values, from io.Reader) (*http.Response, error) {
-	return c.send(ctx, call{
-		method: http.MethodPost, path: path, query: query, stream: from, once: true,
-		header: http.Header{"Content-Type": {"application/octet-stream"}},
+	return c.open(ctx, public.Request{
+		Method: http.MethodPost, Path: path, Query: query, Body: from,
+		Header: http.Header{"Content-Type": {"application/octet-stream"}},
 	})
 }
 
@@ -482,14 +474,14 @@ func (c *Client) Restore(ctx context.Context, jobs []api.Job) (lines []string, e
 		return nil, err
 	}
 	var text string
-	_, err = c.roundTrip(ctx, call{
-		method: http.MethodPost, path: "/v1/restore", body: body.Bytes(), header: http.Header{"Content-Type": {form.FormDataContentType()}},
-	}, nil, &text)
+	_, err = c.roundTrip(ctx, public.Request{
+		Method: http.MethodPost, Path: "/v1/restore", Body: body.Bytes(), Header: http.Header{"Content-Type": {form.FormDataContentType()}},
+	}, &text)
 	if err != nil {
 		return nil, err
 	}
 	if err := json.Unmarshal([]byte(text), &lines); err != nil {
-		return nil, orrery.Errorf(orrery.Unknown, "read the response from %s: %v", c.base, err)
+		return nil, orrery.Errorf(orrery.Unknown, "read the response from %s: %v", c.public, err)
 	}
 	return lines, nil
 }

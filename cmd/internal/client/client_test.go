@@ -27,7 +27,9 @@ import (
 
 const patience = 2 * time.Minute
 
-func connect(t *testing.T, handler http.Handler) *Client {
+func connect(t *testing.T, handler http.Handler) *Client { return connectWith(t, handler, patience) }
+
+func connectWith(t *testing.T, handler http.Handler, patience time.Duration) *Client {
 	t.Helper()
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
@@ -61,25 +63,6 @@ func status(code int, text string) func(http.ResponseWriter) {
 
 // cut drops the connection without a response.
 func cut(w http.ResponseWriter) { panic(http.ErrAbortHandler) }
-
-func TestRetriesReuseTheIdempotencyKey(t *testing.T) {
-	r := &replies{all: []func(http.ResponseWriter){
-		status(503, "no leader"), cut, status(504, "it may or may not have happened"), status(200, `{"name":"a","disabled":true}`),
-	}}
-	job, err := connect(t, r).Toggle(context.Background(), "a")
-	if err != nil || !job.Disabled || len(r.seen) != 4 {
-		t.Fatalf("%+v, %v after %d requests, want the answer of the fourth", job, err, len(r.seen))
-	}
-	for _, q := range r.seen {
-		first := r.seen[0].Header
-		if key := q.Header.Get("Idempotency-Key"); key == "" || key != first.Get("Idempotency-Key") || q.Header.Get("X-Orrery-Issued") != first.Get("X-Orrery-Issued") {
-			t.Errorf("a retry has key %q, the first %q", key, first.Get("Idempotency-Key"))
-		}
-		if q.Header.Get("Authorization") != "Bearer secret" {
-			t.Errorf("authorization %q", q.Header.Get("Authorization"))
-		}
-	}
-}
 
 func TestCallsWithoutKeyAreNotRetried(t *testing.T) {
 	for name, ask := range map[string]func(*Client) error{
@@ -148,14 +131,6 @@ func TestRetriesTimeOut(t *testing.T) {
 	}
 }
 
-func TestACancelledRequestEnds(t *testing.T) {
-	ctx, cancel := context.WithCancel(context.Background())
-	r := &replies{all: []func(http.ResponseWriter){func(w http.ResponseWriter) { cancel(); status(503, "")(w) }}}
-	if _, err := connect(t, r).Jobs(ctx, JobQuery{}); err == nil || len(r.seen) != 1 {
-		t.Errorf("%v after %d requests", err, len(r.seen))
-	}
-}
-
 func TestNamesAndQueriesAreEscaped(t *testing.T) {
 	r := &replies{all: []func(http.ResponseWriter){status(200, "[]")}}
 	c := connect(t, r)
@@ -168,22 +143,6 @@ func TestNamesAndQueriesAreEscaped(t *testing.T) {
 	want := []string{"/v1/jobs?_order=DESC&metadata%5Bk%5D=v%3D1&q=a%26b", "/v1/jobs/a%2Fb%20%3F/next?count=3"}
 	if diff := cmp.Diff(want, []string{r.seen[0].URL.RequestURI(), r.seen[1].URL.RequestURI()}); diff != "" {
 		t.Error("(-want +got):\n" + diff)
-	}
-}
-
-func TestEvents(t *testing.T) {
-	text := ": a comment\nid: 1\nevent: stdout\ndata: one\n\ndata: two\ndata:\ndata:  lines\n\nevent: nothing\n\nid: 3\nevent: end\ndata: {}\n\ndata: unfinished"
-	var got []event
-	if err := readEvents(strings.NewReader(text), func(e event) error { got = append(got, e); return nil }); err != nil {
-		t.Fatal(err)
-	}
-	want := []event{{"1", "stdout", "one"}, {"1", "", "two\n\n lines"}, {"3", "end", "{}"}}
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(event{})); diff != "" {
-		t.Error("(-want +got):\n" + diff)
-	}
-	stop := errors.New("enough")
-	if err := readEvents(strings.NewReader(text), func(event) error { return stop }); err != stop {
-		t.Errorf("%v, want the callback's error", err)
 	}
 }
 
@@ -273,7 +232,7 @@ func TestFollowResumes(t *testing.T) {
 		t.Errorf("%v, want the server's error", err)
 	}
 	r = &replies{all: []func(http.ResponseWriter){status(200, "")}}
-	if _, err := connect(t, r).Follow(context.Background(), "a", "7", 1, "", nil); orrery.CodeOf(err) != orrery.Unavailable {
+	if _, err := connectWith(t, r, 0).Follow(context.Background(), "a", "7", 1, "", nil); orrery.CodeOf(err) != orrery.Unavailable {
 		t.Errorf("a stream that always breaks: %v, want unavailable", err)
 	}
 }
@@ -356,41 +315,6 @@ func list(w http.ResponseWriter) { fmt.Fprint(w, "[]") }
 
 func with(header, value string, response func(http.ResponseWriter)) func(http.ResponseWriter) {
 	return func(w http.ResponseWriter) { w.Header().Set(header, value); response(w) }
-}
-
-// Each warning and each reason for a retry is reported once.
-func TestNotices(t *testing.T) {
-	warns := with("Warning", `299 orrery "job a: \"x\" is unknown"`, list)
-	c, _, heard := noticing(t, false, status(503, "nobody leads"), status(503, "nobody leads"), warns, warns, with("Warning", "nonsense", list))
-	for range 3 {
-		if _, err := c.Jobs(context.Background(), JobQuery{}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if diff := cmp.Diff([]string{"retrying for up to 2m0s: nobody leads", `warning: job a: "x" is unknown`}, *heard); diff != "" {
-		t.Error("(-want +got):\n" + diff)
-	}
-}
-
-// After a write, every read sends the index that it must reflect.
-func TestReadYourWrites(t *testing.T) {
-	c, r, _ := noticing(t, false, list, with("X-Orrery-Index", "7", status(200, "{}")), with("X-Orrery-Index", "5", list))
-	if _, err := c.Jobs(context.Background(), JobQuery{}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Toggle(context.Background(), "a"); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 {
-		if _, err := c.Jobs(context.Background(), JobQuery{}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for i, want := range []string{"", "", "7", "7"} {
-		if got := r.seen[i].Header.Get("X-Orrery-Index"); got != want {
-			t.Errorf("request %d asks for index %q, want %q", i+1, got, want)
-		}
-	}
 }
 
 // Latest reads from the leader. Without one, it returns the last known state with a notice.

@@ -2,10 +2,12 @@ package client
 
 import (
 	"context"
+	"iter"
 	"net/http"
 	"net/url"
 	"strconv"
 
+	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
@@ -26,7 +28,7 @@ func (c *Client) Book(ctx context.Context, job, at, key string, values map[strin
 
 // Bookings returns the first waiting bookings of a job, by time, and the number of all. limit 0 is the server's default.
 func (c *Client) Bookings(ctx context.Context, job string, limit int) (all []api.Booking, total int, err error) {
-	header, err := c.roundTrip(ctx, call{method: http.MethodGet, path: jobPath(job, "bookings"), query: query("limit", api.FormatID(uint64(limit)))}, nil, &all)
+	header, err := c.roundTrip(ctx, public.Request{Path: jobPath(job, "bookings"), Query: query("limit", api.FormatID(uint64(limit)))}, &all)
 	total, _ = strconv.Atoi(header.Get("X-Total-Count"))
 	return all, total, err
 }
@@ -49,4 +51,17 @@ func (c *Client) Retry(ctx context.Context, id string) (parts []api.Execution, e
 // MarkDone repairs an execution without running it, and returns the repair.
 func (c *Client) MarkDone(ctx context.Context, id string, results map[string]string) (parts []api.Execution, err error) {
 	return parts, c.do(ctx, http.MethodPost, "/v1/executions/"+url.PathEscape(id)+"/done", valuesBody(results), &parts)
+}
+
+// Wait is [public.Client.Wait] for an execution.
+func (c *Client) Wait(ctx context.Context, job, id string) (public.Execution, error) {
+	x, err := c.public.Wait(ctx, public.Run{Job: job, ID: id})
+	return x, c.convert(err)
+}
+
+// Watch is [public.Client.Watch] for an execution.
+func (c *Client) Watch(ctx context.Context, job, id string) iter.Seq2[public.Update, error] {
+	return func(yield func(public.Update, error) bool) {
+		c.public.Watch(ctx, public.Run{Job: job, ID: id})(func(u public.Update, err error) bool { return yield(u, c.convert(err)) })
+	}
 }

@@ -1,9 +1,7 @@
 package client
 
 import (
-	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,82 +11,35 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
-// maxLine is the maximum length of a line in an event stream.
-const maxLine = 4 << 20
-
-// A stream fails after maxBreaks consecutive connections that deliver no event and last less than stableAfter.
-// The stream of an idle cluster can thus last for days, even if members restart.
-const (
-	maxBreaks   = 5
-	stableAfter = time.Minute
-)
-
-// errDone ends a stream successfully.
-var errDone = errors.New("the stream has ended")
-
-// stream passes server-sent events to each until it returns an error or the server sends one, and reconnects if the
-// connection breaks. last is the ID of the event to resume after, or "".
-func (c *Client) stream(ctx context.Context, path string, query url.Values, last, what string, each func(event) error) error {
-	for breaks := 1; ; breaks++ {
-		header := http.Header{"Accept": {"text/event-stream, application/problem+json"}}
-		if last != "" {
-			header.Set("Last-Event-ID", last)
-		}
-		response, err := c.send(ctx, call{method: http.MethodGet, path: path, query: query, header: header, allowStale: true})
-		if err != nil {
-			return err
-		}
-		started := time.Now()
-		var stop error // from each, or from the server
-		broken := readEvents(response.Body, func(e event) error {
-			if e.name == "output" || e.name == "digest" {
-				last, breaks = e.id, 1
-			}
-			if stop = e.failure(); stop == nil {
-				stop = each(e)
-			}
-			return stop
-		})
-		response.Body.Close()
-		if time.Since(started) > stableAfter {
-			breaks = 0
-		}
-		switch {
-		case errors.Is(stop, errDone):
-			return nil
-		case stop != nil:
-			return stop
-		case ctx.Err() != nil || breaks >= maxBreaks:
-			return orrery.Errorf(orrery.Unavailable, "follow %s: the stream broke: %v", what, broken)
-		}
-	}
-}
-
 // Follow passes the output of an attempt to each until the attempt ends. attempt counts from 1. after is a
 // result of [Client.Position], or "" to start at the beginning.
 func (c *Client) Follow(ctx context.Context, job, id string, attempt int, after string, each func(httpapi.OutputEvent) error) (end httpapi.EndEvent, err error) {
-	query := url.Values{"follow": {"true"}, "attempt": {strconv.Itoa(attempt)}}
-	err = c.stream(ctx, jobPath(job, "executions", id, "output"), query, after, "the output of execution "+id, func(e event) error {
-		switch e.name {
+	r := public.Request{Path: jobPath(job, "executions", id, "output"), Query: url.Values{"follow": {"true"}, "attempt": {strconv.Itoa(attempt)}}}
+	if after != "" {
+		r.Header = http.Header{"Last-Event-ID": {after}}
+	}
+	for e, err := range c.public.Events(ctx, r) {
+		switch e.Name {
 		case "output":
 			var output httpapi.OutputEvent
-			if err := json.Unmarshal([]byte(e.data), &output); err != nil {
-				return err
+			if err = json.Unmarshal([]byte(e.Data), &output); err == nil {
+				err = each(output)
 			}
-			return each(output)
 		case "end":
-			return cmp.Or(json.Unmarshal([]byte(e.data), &end), errDone)
+			return end, json.Unmarshal([]byte(e.Data), &end)
 		}
-		return nil
-	})
-	return end, err
+		if err != nil {
+			return end, c.convert(err)
+		}
+	}
+	return end, nil
 }
 
 // Digests passes changes in the cluster, or of a job, to each until ctx ends, at most once a second. The
@@ -96,66 +47,23 @@ func (c *Client) Follow(ctx context.Context, job, id string, attempt int, after 
 func (c *Client) Digests(ctx context.Context, job string, each func(api.Digest) error) error {
 	query := url.Values{"digest": {"true"}}
 	set(query, "job", job)
-	return c.stream(ctx, "/v1/events", query, "", "changes", func(e event) error {
+	for e, err := range c.public.Events(ctx, public.Request{Path: "/v1/events", Query: query}) {
 		d := api.Digest{More: true, Cluster: true}
-		switch e.name {
+		switch e.Name {
 		case "digest":
 			d = api.Digest{}
-			if err := json.Unmarshal([]byte(e.data), &d); err != nil {
-				return err
-			}
+			err = json.Unmarshal([]byte(e.Data), &d)
 		case "event":
-			return orrery.Errorf(orrery.Unavailable, "this server runs an older release that cannot stream changes: use an upgraded server")
+			err = orrery.Errorf(orrery.Unavailable, "this server runs an older release that cannot stream changes: use an upgraded server")
 		}
-		return each(d)
-	})
-}
-
-// event is a server-sent event.
-type event struct{ id, name, data string }
-
-// failure returns the error in an event named error, or nil for others.
-func (e event) failure() error {
-	if e.name != "error" {
-		return nil
-	}
-	var problem api.Problem
-	if err := json.Unmarshal([]byte(e.data), &problem); err != nil {
-		return err
-	}
-	return orrery.Errorf(problem.Code, "%s", problem.Detail)
-}
-
-// readEvents reads a stream of server-sent events, as defined by the HTML standard.
-func readEvents(from io.Reader, each func(event) error) error {
-	lines := bufio.NewScanner(from)
-	lines.Buffer(nil, maxLine)
-	var e event
-	var data []string
-	for lines.Scan() {
-		line := lines.Text()
-		if line == "" {
-			if data != nil {
-				e.data = strings.Join(data, "\n")
-				if err := each(e); err != nil {
-					return err
-				}
-			}
-			e, data = event{id: e.id}, nil
-			continue
+		if err == nil {
+			err = each(d)
 		}
-		field, value, _ := strings.Cut(line, ":")
-		value = strings.TrimPrefix(value, " ")
-		switch field {
-		case "id":
-			e.id = value
-		case "event":
-			e.name = value
-		case "data":
-			data = append(data, value)
+		if err != nil {
+			return c.convert(err)
 		}
 	}
-	return lines.Err()
+	return nil
 }
 
 // Output writes the output of an execution so far.
@@ -173,7 +81,7 @@ func (c *Client) output(ctx context.Context, job, id string, query url.Values, b
 	if bytes != "" {
 		header.Set("Range", "bytes="+bytes)
 	}
-	return c.send(ctx, call{method: http.MethodGet, path: jobPath(job, "executions", id, "output"), query: query, header: header})
+	return c.open(ctx, public.Request{Path: jobPath(job, "executions", id, "output"), Query: query, Header: header})
 }
 
 // Records passes the output of an attempt so far to each, starting at byte from.

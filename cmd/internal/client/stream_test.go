@@ -93,7 +93,7 @@ func TestDigests(t *testing.T) {
 	} {
 		var got []api.Digest
 		r := &replies{all: c.all}
-		err := connect(t, r).Digests(t.Context(), "a", func(d api.Digest) error { got = append(got, d); return nil })
+		err := connectWith(t, r, time.Duration(len(c.all)-1)*time.Minute).Digests(t.Context(), "a", func(d api.Digest) error { got = append(got, d); return nil })
 		if diff := cmp.Diff(c.want, got); diff != "" || orrery.CodeOf(err) != c.code {
 			t.Errorf("%s: %v (-want +got):\n%s", name, err, diff)
 		}

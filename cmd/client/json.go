@@ -1,0 +1,65 @@
+package client
+
+import (
+	"encoding/json"
+	"maps"
+	"reflect"
+	"strings"
+	"time"
+)
+
+// Duration is a [time.Duration] that is written as text, such as "1h30m0s". Where a field is a pointer to one, nil
+// selects the default.
+type Duration time.Duration
+
+func (d Duration) String() string               { return time.Duration(d).String() }
+func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
+
+func (d *Duration) UnmarshalText(text []byte) error {
+	read, err := time.ParseDuration(string(text))
+	*d = Duration(read)
+	return err
+}
+
+// Amount is a whole number such as "4", or a size such as "2GB".
+type Amount string
+
+// UnmarshalJSON accepts a number or a string.
+func (a *Amount) UnmarshalJSON(data []byte) error {
+	if json.Unmarshal(data, (*string)(a)) == nil {
+		return nil
+	}
+	return json.Unmarshal(data, (*json.Number)(a))
+}
+
+// plainJob is a Job without its methods.
+type plainJob Job
+
+// UnmarshalJSON keeps unknown fields in Extra.
+func (j *Job) UnmarshalJSON(data []byte) error {
+	var extra map[string]json.RawMessage
+	if err := json.Unmarshal(data, &extra); err != nil {
+		return err
+	}
+	for field := range reflect.TypeFor[Job]().Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		delete(extra, name)
+	}
+	if len(extra) > 0 {
+		j.Extra = extra
+	}
+	return json.Unmarshal(data, (*plainJob)(j))
+}
+
+// MarshalJSON includes the fields in Extra.
+func (j Job) MarshalJSON() ([]byte, error) {
+	known, err := json.Marshal(plainJob(j))
+	if err != nil || len(j.Extra) == 0 {
+		return known, err
+	}
+	all := maps.Clone(j.Extra)
+	if err := json.Unmarshal(known, &all); err != nil {
+		return nil, err
+	}
+	return json.Marshal(all)
+}
