@@ -109,7 +109,7 @@ func (c *transaction) reportLate(j *job, late *orrerypb.Forecast) {
 	j.Late = late
 	c.addTrouble(j, orrery.NewsLate)
 	c.emitJob(j, &orrerypb.Event{Kind: EventLate, Date: late.Date, DueNs: late.ByNs, NextNs: late.ExpectedNs, Reason: late.Path[0]})
-	own, members := j.def.Job.Notify.Receivers(wire.ToConfig(c.meta.Config).Notify, orrery.Occasion{News: orrery.NewsLate})
+	own, members := j.def.Job.Notify.Receivers(c.notifies(j.Scope), orrery.Occasion{News: orrery.NewsLate})
 	if own {
 		c.putNotice(&orrerypb.Notification{
 			Kind: NotificationLate, Job: j.Name, Uid: j.Uid, Forecast: late, Webhook: j.def.Record.Job.Notify.After, Admin: j.def.Record.Admin,

@@ -23,13 +23,18 @@ const (
 // only gets the newest.
 const notificationsKept = 10_000
 
+// notifies returns what the members send about the jobs of a scope.
+func (c *transaction) notifies(scope string) orrery.ClusterNotify {
+	return c.s.catalog.Scope(scope).Notifies(wire.ToConfig(c.meta.Config).Notify)
+}
+
 // notifyStart adds a row to the outbox for each receiver of the start of an execution.
 func (c *transaction) notifyStart(x *execution) {
 	if !c.raisedTo(versionNotify) {
 		return
 	}
 	notify := x.def.Job.Notify
-	own, members := notify.NotifiesStart(wire.ToConfig(c.meta.Config).Notify)
+	own, members := notify.NotifiesStart(c.notifies(x.Scope))
 	if own {
 		c.queueNotice(x, &orrerypb.Notification{Kind: NotificationBefore, Webhook: x.def.Record.Job.Notify.Before})
 	}
@@ -53,7 +58,7 @@ func (c *transaction) notifyEnd(x *execution, end orrery.Occasion) {
 		return
 	}
 	notify := x.def.Job.Notify
-	own, members := notify.NotifiesEnd(wire.ToConfig(c.meta.Config).Notify, orrery.Outcome(x.Outcome))
+	own, members := notify.NotifiesEnd(c.notifies(x.Scope), orrery.Outcome(x.Outcome))
 	if own {
 		c.queueNotice(x, &orrerypb.Notification{Kind: NotificationAfter, Reason: x.Reason, Webhook: x.def.Record.Job.Notify.After})
 	}
@@ -82,7 +87,7 @@ const maxNoticeSlots = 100
 func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 	summary := &orrerypb.ExecutionRecord{
 		Id: x.Id, JobName: x.JobName, Cause: x.Cause, DueNs: x.DueNs, Date: x.Date, StartedNs: x.StartedNs, Outcome: x.Outcome, Reason: x.Reason,
-		SkippedToNs: x.SkippedToNs, Watch: x.Watch, WaitsFor: x.WaitsFor, Pause: x.Pause,
+		SkippedToNs: x.SkippedToNs, Watch: x.Watch, WaitsFor: x.WaitsFor, Pause: x.Pause, Scope: x.Scope,
 	}
 	if len(x.Slots) == 0 {
 		return summary
@@ -240,7 +245,7 @@ func (c *transaction) watch(x *execution) {
 		return
 	}
 	notify := x.def.Job.Notify
-	own, members := notify.Receivers(wire.ToConfig(c.meta.Config).Notify, orrery.Occasion{News: orrery.NewsSlow})
+	own, members := notify.Receivers(c.notifies(x.Scope), orrery.Occasion{News: orrery.NewsSlow})
 	if !own && members == orrery.AudienceNone {
 		return
 	}
@@ -278,7 +283,7 @@ func (c *transaction) slow(command *orrerypb.Slow) *orrerypb.Answer {
 
 // notifyOccasion adds a row to the outbox for each receiver of an occasion, and reports whether there is one.
 func (c *transaction) notifyOccasion(x *execution, kind string, reason orrery.Reason, o orrery.Occasion) bool {
-	own, members := x.def.Job.Notify.Receivers(wire.ToConfig(c.meta.Config).Notify, o)
+	own, members := x.def.Job.Notify.Receivers(c.notifies(x.Scope), o)
 	if own {
 		c.queueNotice(x, &orrerypb.Notification{Kind: kind, Reason: string(reason), Webhook: x.def.Record.Job.Notify.After, Recovers: uint32(o.Recovers)})
 	}

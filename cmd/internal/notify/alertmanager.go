@@ -3,6 +3,7 @@ package notify
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -120,30 +121,43 @@ func (s *Sender) repeat() {
 // repeatAlerts sends all firing alerts to the services that let them expire, if this member leads.
 // They are derived from the state, so changes of leader and restarts of a service do not matter.
 func (s *Sender) repeatAlerts(ctx context.Context) error {
-	hooks := s.hooks.Load()
-	services := slices.DeleteFunc(slices.Clone(hooks.Services), func(s Service) bool { return !s.kind.expires })
-	if len(services) == 0 || !s.cfg.Leads() {
+	if !s.cfg.Leads() {
 		return nil
 	}
-	firing, err := s.firing(ctx, hooks.Wants())
+	hooks := s.hooks.Load()
+	scopes, err := s.scopes(ctx, "")
 	if err != nil {
 		return err
 	}
-	for _, service := range services {
-		for batch := range slices.Chunk(firing, alertsPerRequest) {
-			if err := s.repeatTo(ctx, service, batch, hooks.Link); err != nil {
-				s.cfg.Log.Debug("cannot repeat alerts", "error", err)
-				break
+	expiring := func(scope *orrery.Scope) []Service {
+		return slices.DeleteFunc(slices.Clone(hooks.servicesOf(scope)), func(s Service) bool { return !s.kind.expires })
+	}
+	needed := func(scope *orrery.Scope) bool { return len(expiring(scope)) > 0 }
+	if !needed(nil) && !slices.ContainsFunc(slices.Collect(maps.Values(scopes)), needed) {
+		return nil
+	}
+	firing, err := s.firing(ctx, hooks.Wants(), scopes)
+	for scope, reports := range firing {
+		for _, service := range expiring(scope) {
+			for batch := range slices.Chunk(reports, alertsPerRequest) {
+				if err := s.repeatTo(ctx, service, batch, hooks.Link); err != nil {
+					s.cfg.Log.Debug("cannot repeat alerts", "error", err)
+					break
+				}
 			}
 		}
 	}
-	return nil
+	return err
 }
 
 // repeatTo repeats some alerts, and resolves those of jobs that have recovered meanwhile.
 func (s *Sender) repeatTo(ctx context.Context, service Service, batch []*report, link string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	service, err := s.withSecrets(ctx, service)
+	if err != nil {
+		return err
+	}
 	service.cluster = s.clusterName()
 	var all []alert
 	for _, r := range batch {
@@ -154,7 +168,7 @@ func (s *Sender) repeatTo(ctx context.Context, service Service, batch []*report,
 			all = append(all, a)
 		}
 	}
-	err := s.exchange(ctx, orrery.Webhook{URL: service.url}, nil, func() (*http.Request, error) {
+	err = s.exchange(ctx, service.receiver(), nil, func() (*http.Request, error) {
 		return newRequest(ctx, service.alerts(all))
 	})
 	for _, r := range batch {
@@ -165,8 +179,10 @@ func (s *Sender) repeatTo(ctx context.Context, service Service, batch []*report,
 	return err
 }
 
-// firing returns a report of each unresolved problem that should alert. Disabled jobs have none.
-func (s *Sender) firing(ctx context.Context, wants orrery.ClusterNotify) (all []*report, err error) {
+// firing returns a report of each unresolved problem that should alert, by the scope of its job, which may be nil.
+// Disabled jobs have none.
+func (s *Sender) firing(ctx context.Context, wants orrery.ClusterNotify, scopes map[string]*orrery.Scope) (map[*orrery.Scope][]*report, error) {
+	all := map[*orrery.Scope][]*report{}
 	for after := ""; ; {
 		page, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListJobs{
 			ListJobs: &orrerypb.ListJobsRequest{Brief: true, After: after, Limit: jobsPerPage},
@@ -184,12 +200,13 @@ func (s *Sender) firing(ctx context.Context, wants orrery.ClusterNotify) (all []
 				if store.TroubleOf(state)&kind.news == 0 {
 					continue
 				}
-				r, err := s.firingReport(ctx, state, kind.news, wants)
+				scope := scopes[state.GetScope()]
+				r, err := s.firingReport(ctx, state, kind.news, scope.Notifies(wants))
 				if err != nil {
 					return nil, err
 				}
 				if r != nil {
-					all = append(all, r)
+					all[scope] = append(all[scope], r)
 				}
 			}
 		}

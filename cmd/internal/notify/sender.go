@@ -234,7 +234,7 @@ func (s *Sender) send(ctx context.Context, n *orrerypb.Notification, hook orrery
 
 // post sends a report to a service.
 func (s *Sender) post(ctx context.Context, service Service, r *report, m message) error {
-	return s.exchange(ctx, orrery.Webhook{URL: service.url}, service.accepts, func() (*http.Request, error) {
+	return s.exchange(ctx, service.receiver(), service.accepts, func() (*http.Request, error) {
 		service.cluster = s.clusterName()
 		return s.requestOf(ctx, service.hook(r, m), r.id, r.Execution, r.Kind)
 	})

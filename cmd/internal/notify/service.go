@@ -25,6 +25,9 @@ type Service struct {
 	key  string // "": none
 	kind *serviceKind
 
+	scope *orrery.Scope // that defines it; nil: the member's configuration does
+	alias string        // secret://NAME, if url came from there
+
 	cluster string // name of this cluster; "": unknown
 }
 
@@ -72,13 +75,15 @@ const maxServices = 20
 
 // ParseServices parses services in the form "NAME URL" or "NAME URL KEY". Errors omit URLs and
 // keys, which are secret.
-func ParseServices(lines []string) ([]Service, error) {
+func ParseServices(lines []string) ([]Service, error) { return parseServices(lines, false) }
+
+func parseServices(lines []string, secrets bool) ([]Service, error) {
 	if len(lines) > maxServices {
 		return nil, orrery.Invalidf("%d services: expected at most %d", len(lines), maxServices)
 	}
 	var all []Service
 	for i, line := range lines {
-		s, err := parseService(strings.Fields(line))
+		s, err := parseService(strings.Fields(line), secrets)
 		if err != nil {
 			return nil, orrery.Invalidf("%d: %v", i+1, err)
 		}
@@ -87,7 +92,7 @@ func ParseServices(lines []string) ([]Service, error) {
 	return all, nil
 }
 
-func parseService(fields []string) (Service, error) {
+func parseService(fields []string, secrets bool) (Service, error) {
 	var names []string
 	for _, kind := range serviceKinds {
 		names = append(names, kind.name)
@@ -100,15 +105,16 @@ func parseService(fields []string) (Service, error) {
 		return Service{}, fmt.Errorf("expected a line that begins with one of %s", strings.Join(names, ", "))
 	}
 	s, rest := Service{Name: names[at], kind: serviceKinds[at]}, fields[1:]
-	if s.url = s.kind.preset; len(rest) > 0 && (s.url == "" || strings.Contains(rest[0], "://")) {
+	if s.url = s.kind.preset; len(rest) > 0 && (s.url == "" || len(rest) > 1 || strings.Contains(rest[0], "://") && secretName(rest[0]) == "") {
 		s.url, rest = rest[0], rest[1:]
 	}
 	if len(rest) > 0 {
 		s.key, rest = rest[0], rest[1:]
 	}
-	u, err := url.Parse(s.url)
 	switch {
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+	case !secrets && secretName(s.url)+secretName(s.key) != "":
+		return Service{}, fmt.Errorf("%s: only a scope can refer to a secret; expected the value itself", s.Name)
+	case !isHTTP(s.url) && secretName(s.url) == "":
 		return Service{}, fmt.Errorf("%s: expected a URL that begins with http:// or https:// and names a host", s.Name)
 	case s.kind.needKey && s.key == "":
 		return Service{}, fmt.Errorf("%s: expected a key after the name or the URL", s.Name)
@@ -116,6 +122,11 @@ func parseService(fields []string) (Service, error) {
 		return Service{}, fmt.Errorf("%s: expected at most a name, a URL and a key", s.Name)
 	}
 	return s, nil
+}
+
+func isHTTP(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != ""
 }
 
 // hook returns the filled-in request for a report.

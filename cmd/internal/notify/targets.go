@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -14,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// target is a receiver from the member's configuration.
+// target is a receiver from the member's configuration, or from the scope of a job.
 type target struct {
 	name string // stable for the same receiver; never shown
 	send func(ctx context.Context) error
@@ -54,12 +55,19 @@ func (s *Sender) notifyConfigured(ctx context.Context, n *orrerypb.Notification)
 // targets returns the receivers of a notification. Its details are only read if there are
 // receivers other than webhooks, as the state has already decided for those.
 func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]target, error) {
-	hooks, before, audience := s.hooks.Load(), kindOf(n) == store.NotificationBefore, orrery.Audience(n.GetAudience())
+	hooks, before, audience := *s.hooks.Load(), kindOf(n) == store.NotificationBefore, orrery.Audience(n.GetAudience())
+	scope, err := s.scopeOf(ctx, n)
+	if err != nil {
+		return nil, err
+	}
+	hooks.Services = hooks.servicesOf(scope)
 	var r *report
 	if hooks.hasMailOrServices() {
-		var err error
 		if r, err = s.reportOf(ctx, n); err != nil {
 			return nil, err
+		}
+		if scope != nil {
+			r.owner = cmp.Or(r.owner, scope.OwnerEmail)
 		}
 	}
 	var all []target
@@ -135,6 +143,10 @@ func (s *Sender) mailTo(recipients []*mail.Address, m Mail, r *report, others []
 
 // notifyService notifies a service.
 func (s *Sender) notifyService(ctx context.Context, service Service, r *report, link string) error {
+	service, err := s.withSecrets(ctx, service)
+	if err != nil {
+		return err
+	}
 	post := func(others []string) error { return s.post(ctx, service, r, r.message(others, link)) }
 	if service.kind.pings || service.kind.alerts {
 		if err := post(nil); err != nil || !r.bad() {

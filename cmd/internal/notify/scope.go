@@ -1,0 +1,122 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// A scope sets defaults for its jobs. Its services replace those of the member, whose webhooks and mail server
+// remain. The definition and its secrets are read at each try, so a correction also helps the messages that wait.
+
+// ParseScopeServices is like [ParseServices], but a URL or key may be secret://NAME.
+func ParseScopeServices(lines []string) ([]Service, error) { return parseServices(lines, true) }
+
+// secretName returns the name in secret://NAME, or "".
+func secretName(field string) string {
+	if name, ok := strings.CutPrefix(field, "secret://"); ok && orrery.CheckSecretName(name) == nil {
+		return name
+	}
+	return ""
+}
+
+// servicesOf returns the services for the jobs of a scope, which may be nil.
+func (h Hooks) servicesOf(scope *orrery.Scope) []Service {
+	if scope == nil || len(scope.Notify) == 0 {
+		return h.Services
+	}
+	services, _ := ParseScopeServices(scope.Notify) // checked when the scope was written
+	for i := range services {
+		services[i].scope = scope
+	}
+	return services
+}
+
+// scopeOf returns the definition of the scope that a notification belongs to, or nil.
+func (s *Sender) scopeOf(ctx context.Context, n *orrerypb.Notification) (*orrery.Scope, error) {
+	name := n.GetRecord().GetScope()
+	if n.GetKind() == store.NotificationLate { // it has no execution
+		view, err := s.job(ctx, n.GetJob(), n.GetUid())
+		if err != nil {
+			return nil, err
+		}
+		name = view.GetState().GetScope()
+	}
+	if name == "" {
+		return nil, nil
+	}
+	scopes, err := s.scopes(ctx, name)
+	return scopes[name], err
+}
+
+// scopes returns the defined scopes by name: the given one, or all if that is "".
+func (s *Sender) scopes(ctx context.Context, only string) (map[string]*orrery.Scope, error) {
+	all := map[string]*orrery.Scope{}
+	for after := ""; ; {
+		page, err := s.cfg.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListNamed{
+			ListNamed: &orrerypb.ListNamedRequest{Kind: wire.KindScope, Name: only, After: after},
+		}})
+		if err != nil {
+			return nil, fmt.Errorf("read the scopes: %s", err)
+		}
+		if answer := page.GetAnswer(); answer.GetCode() != "" && orrery.Code(answer.GetCode()) != orrery.NotFound {
+			return nil, fmt.Errorf("read the scopes: %s", answer.GetText())
+		}
+		for _, view := range page.GetNamed() {
+			scope := wire.ToScope(view.GetRecord().GetNamed())
+			all[scope.Name], after = &scope, wire.KindScope+"/"+scope.Name
+		}
+		if !page.GetCut() {
+			return all, nil
+		}
+	}
+}
+
+// withSecrets returns a service with the values of the secrets that it refers to. Errors are never final, as secrets
+// can be set again.
+func (s *Sender) withSecrets(ctx context.Context, service Service) (_ Service, err error) {
+	if service.scope == nil {
+		return service, nil
+	}
+	if name := secretName(service.url); name != "" {
+		service.alias = service.url
+		if service.url, err = s.secret(ctx, service.scope, name); err == nil && !isHTTP(service.url) {
+			err = fmt.Errorf("secret %q: expected a URL that begins with http:// or https://", name)
+		}
+	}
+	if name := secretName(service.key); name != "" && err == nil {
+		service.key, err = s.secret(ctx, service.scope, name)
+	}
+	if err != nil {
+		err = fmt.Errorf("%s of scope %s: %s", service.Name, service.scope.Name, err)
+	}
+	return service, err
+}
+
+// secret returns the value of a secret, if any job of the scope could use it.
+func (s *Sender) secret(ctx context.Context, scope *orrery.Scope, name string) (string, error) {
+	found, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListSecrets{
+		ListSecrets: &orrerypb.ListSecretsRequest{Names: []string{name}, Sealed: true},
+	}})
+	if err != nil {
+		return "", err
+	}
+	for _, secret := range found.GetSecrets() {
+		usable := secret.GetScope() == scope.Name || secret.GetScope() == "" && slices.Contains(scope.Secrets, name)
+		if usable && !secret.GetAdmin() && s.cfg.OpenSecret != nil {
+			value, err := s.cfg.OpenSecret(name, secret.GetSealed())
+			return strings.TrimSpace(value), err
+		}
+	}
+	return "", fmt.Errorf("secret %q is not set for this scope, or is reserved for admins", name)
+}
+
+// receiver identifies the service in errors and for pausing, without revealing a secret.
+func (s Service) receiver() orrery.Webhook { return orrery.Webhook{URL: cmp.Or(s.alias, s.url)} }

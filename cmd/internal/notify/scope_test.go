@@ -1,0 +1,132 @@
+package notify
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// define adds a scope and secrets to the state of a Sender. Secrets are sealed as they are.
+func (h *harness) define(scope orrery.Scope, secrets ...*orrerypb.SecretView) {
+	ask := h.cfg.Ask
+	h.cfg.OpenSecret = func(_ string, sealed []byte) (string, error) { return string(sealed), nil }
+	h.cfg.Ask = func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+		switch named := r.GetListNamed(); {
+		case named != nil && named.GetName() != "" && named.GetName() != scope.Name:
+			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
+		case named != nil:
+			return &orrerypb.Response{Named: []*orrerypb.NamedView{{Record: &orrerypb.NamedRecord{Named: wire.FromScope(scope)}}}}, nil
+		case r.GetListSecrets() != nil:
+			return &orrerypb.Response{Secrets: secrets}, nil
+		}
+		return ask(ctx, r)
+	}
+}
+
+func failureIn(id uint64, scope string) *orrerypb.Notification {
+	n := end(id, orrery.OutcomeFailed)
+	n.Record = &orrerypb.ExecutionRecord{Scope: scope}
+	return n
+}
+
+func paths(all []received) (text string) {
+	for _, r := range all {
+		text += r.path
+	}
+	return text
+}
+
+func TestAScopesServicesReplaceTheMembers(t *testing.T) {
+	url, got := listen(t, nil)
+	h := open(t, Hooks{Services: services(t, "slack "+url+"/ops")}, state(owned("")))
+	h.define(orrery.Scope{Name: "shop", Notify: []string{"slack " + url + "/shop"}})
+	for i, scope := range []string{"shop", "only-a-label"} {
+		if done := h.notify(failureIn(uint64(i+1), scope)); done.Err != "" {
+			t.Fatal(done.Err)
+		}
+	}
+	if paths(got()) != "/shop/ops" {
+		t.Errorf("notified %s", paths(got()))
+	}
+}
+
+func TestAScopeOnlyUsesItsSecrets(t *testing.T) {
+	url, got := listen(t, nil)
+	for name, c := range map[string]struct {
+		secret *orrerypb.SecretView
+		shared []string
+		want   string
+	}{
+		"its own":             {&orrerypb.SecretView{Scope: "shop", Sealed: []byte(url + "/own\n")}, nil, "/own"},
+		"one that it lists":   {&orrerypb.SecretView{Sealed: []byte(url + "/shared")}, []string{"hook"}, "/shared"},
+		"one without a scope": {&orrerypb.SecretView{Sealed: []byte(url)}, nil, `slack of scope shop: secret "hook" is not set for this scope`},
+		"another scope's":     {&orrerypb.SecretView{Scope: "billing", Sealed: []byte(url)}, []string{"hook"}, "is not set for this scope"},
+		"one for admins":      {&orrerypb.SecretView{Scope: "shop", Admin: true, Sealed: []byte(url)}, nil, "reserved for admins"},
+		"one that is no URL":  {&orrerypb.SecretView{Scope: "shop", Sealed: []byte("%")}, nil, "expected a URL"},
+		"its host is hidden":  {&orrerypb.SecretView{Scope: "shop", Sealed: []byte("http://127.0.0.1:1")}, nil, "post to secret://hook: connect"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, before := open(t, Hooks{}, state(owned(""))), len(got())
+			h.define(orrery.Scope{Name: "shop", Notify: []string{"slack secret://hook"}, Secrets: c.shared}, c.secret)
+			done := h.notify(failureIn(1, "shop"))
+			if result := done.Err + paths(got()[before:]); !strings.Contains(result, c.want) || done.Final {
+				t.Errorf("got %q, final: %v, want %q", result, done.Final, c.want)
+			}
+		})
+	}
+}
+
+func TestAScopesOwnerGetsTheMailOfJobsWithoutOne(t *testing.T) {
+	for owner, want := range map[string]string{"": "shop@example.org", "dev@example.org": "dev@example.org"} {
+		server := mailtest.New(t, mailtest.Options{})
+		h := mailer(t, server, Mail{}, owned(owner))
+		h.define(orrery.Scope{Name: "shop", OwnerEmail: "shop@example.org"})
+		if done := h.notify(failureIn(1, "shop")); done.Err != "" {
+			t.Fatal(done.Err)
+		}
+		if to := fmt.Sprint(server.Letters()[0].To); to != "["+want+"]" {
+			t.Errorf("owner %q: mail to %s", owner, to)
+		}
+	}
+}
+
+func TestAScopesAlertsAreRepeatedToItsAlertmanager(t *testing.T) {
+	url, got := listen(t, nil)
+	b := &fakeState{jobs: map[string]*troubled{"cart": failing(1), "other": failing(2)}}
+	b.jobs["cart"].state.Scope = "shop"
+	h := open(t, Hooks{}, b.ask)
+	h.cfg.Leads = func() bool { return true }
+	h.define(orrery.Scope{Name: "shop", Notify: []string{"alertmanager " + url + " secret://key"}}, &orrerypb.SecretView{Scope: "shop", Sealed: []byte("KEY")})
+	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
+		t.Fatalf("%v, received %v", err, got())
+	}
+	if r, all := got()[0], alertsIn(t, got()[0].body); len(all) != 1 || all[0].Labels["job_name"] != "cart" || r.header.Get("Authorization") != "Bearer KEY" {
+		t.Errorf("received %+v", r)
+	}
+}
+
+// The state decides what goes into the outbox without this package.
+func TestTheStateKnowsWhatAScopesServicesNeed(t *testing.T) {
+	for _, kind := range serviceKinds {
+		line := kind.name + " https://example.org key"
+		scope := &orrery.Scope{Notify: []string{line}}
+		if got, want := scope.Notifies(orrery.ClusterNotify{}), (Hooks{Services: services(t, line)}).Wants(); got != want {
+			t.Errorf("%s: %+v, want %+v", kind.name, got, want)
+		}
+	}
+}
+
+func TestOnlyScopesReferToSecrets(t *testing.T) {
+	if all, err := ParseScopeServices([]string{"pagerduty secret://key"}); err != nil || all[0].key != "secret://key" {
+		t.Errorf("%+v, %v", all, err)
+	}
+	if _, err := ParseServices([]string{"slack secret://hook"}); !strings.Contains(fmt.Sprint(err), "only a scope") {
+		t.Error(err)
+	}
+}
