@@ -150,6 +150,7 @@ func auditCommand() *cobra.Command {
 	var s outputFlags
 	var query client.AuditQuery
 	var since time.Duration
+	var follow bool
 	cmd := withClient(&cobra.Command{
 		Use:   "audit",
 		Short: "Show the audit log, latest first",
@@ -159,6 +160,9 @@ func auditCommand() *cobra.Command {
 			"`orrery job versions` to see who wrote a job.",
 		Args: noArgs("did you mean --job %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		if follow {
+			return followAudit(cmd, c, query, since, s)
+		}
 		return show(cmd, s, func(ctx context.Context) ([]api.AuditRow, error) {
 			if since > 0 {
 				query.From = time.Now().Add(-since)
@@ -170,6 +174,7 @@ func auditCommand() *cobra.Command {
 	f.StringVar(&query.Job, "job", "", "show only changes to this job")
 	f.StringVar(&query.Who, "who", "", "show only actions by the token with this name")
 	sinceFlag(f, &since, "show only entries written")
+	f.BoolVarP(&follow, "follow", "f", false, "show the oldest first, then new entries as they are written; with -o json, one per line")
 	f.IntVar(&query.Limit, "limit", 50, "maximum number to show; 0 shows all")
 	_ = cmd.RegisterFlagCompletionFunc("job", completeNames(jobNames))
 	s.addFlags(cmd, true)
