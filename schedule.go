@@ -103,6 +103,8 @@ type ScheduleSpec struct {
 	Instead      Instead
 	ForDate      ForDate
 	Calendars    *Calendars // must hold those that Only and Except name
+
+	reach int64 // see Schedule.Reaching; 0: none
 }
 
 // Schedule computes a job's due times. It is immutable, and its results depend only on its
@@ -145,6 +147,21 @@ const (
 type Occurrence struct {
 	Due     time.Time
 	Touched Touched
+}
+
+// Reaching returns s with an @every that reaches back from its Anchor to t, in the same phase. It is for jobs that
+// were created by a clock that was ahead. It returns s itself if t is zero or not before the Anchor, and for nil.
+func (s *Schedule) Reaching(t time.Time) *Schedule {
+	if s == nil || t.IsZero() || s.spec.StartsAt != 0 || horizonNanos(t) >= s.spec.Anchor || !strings.Contains(s.spec.Text, "@every") {
+		return s
+	}
+	spec := s.spec
+	spec.reach = horizonNanos(t)
+	longer, err := ParseSchedule(spec)
+	if err != nil {
+		return s // it has no day left in the new phase
+	}
+	return longer
 }
 
 // Zone returns the time zone of the schedule. @every and @at do not depend on it.
@@ -478,6 +495,9 @@ func (p *scheduleParser) every(text string) (timetable, error) {
 		return nil, p.errorf("@every %s mixes days with hours: expected whole days, or @every %s", lengthText, formatDuration(period.elapsed))
 	}
 	anchor := p.spec.Anchor
+	if step := uint64(period.elapsed); p.spec.reach != 0 {
+		anchor -= int64((uint64(anchor) - uint64(p.spec.reach)) / step * step)
+	}
 	if from {
 		at, err := p.from(strings.TrimSpace(fromText))
 		if err != nil {

@@ -324,3 +324,24 @@ func FuzzParseSchedule(f *testing.F) {
 		}
 	})
 }
+
+func TestEveryReachesBackInItsPhase(t *testing.T) {
+	anchor := time.Date(2026, 3, 1, 12, 0, 3, 0, time.UTC)
+	now := anchor.Add(-2 * time.Hour).Truncate(time.Minute)
+	for text, want := range map[string]time.Time{
+		"@every 10s":                       now.Add(3 * time.Second),
+		"@every 30d":                       anchor,
+		"@every 10s from 2026-03-01T12:00": anchor.Truncate(time.Minute),
+	} {
+		s, err := ParseSchedule(ScheduleSpec{Text: text, Anchor: anchor.UnixNano()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Reaching(now).Next(now); !got.Equal(want) {
+			t.Errorf("%s: got %v, want %v", text, got, want)
+		}
+		if s.Reaching(anchor) != s {
+			t.Errorf("%s: changed although the time is not before its anchor", text)
+		}
+	}
+}

@@ -310,6 +310,18 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 }
 
 // Stamps that lie in the future cause a step of the clock.
+func TestNothingFiresDuringAStep(t *testing.T) {
+	k := newDesk(t, "m1")
+	k.lead()
+	k.open("m1")
+	k.forget()
+	k.give(FireDue{Ref: 9, Term: k.term, At: k.wall.Add(time.Hour)}) // decided before the time stepped back
+	k.settle()
+	if len(k.toSched) != 1 || k.toSched[0].(Proposed).Fate != FateRefused {
+		t.Errorf("the Scheduler got %v, want a refusal", k.toSched)
+	}
+}
+
 func TestFutureStampsStepTheClock(t *testing.T) {
 	k := newTimed(t, map[string]time.Duration{"s2": 0, "s3": 0})
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})

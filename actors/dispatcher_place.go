@@ -175,6 +175,10 @@ func (d *Dispatcher) release(places []reservation) {
 // fireDue chooses members for the fires that may start immediately, and proposes all fires. While
 // older executions wait for capacity, new ones queue behind them.
 func (d *Dispatcher) fireDue(m FireDue) {
+	if d.stepping || m.At.Sub(d.clock.now()) > d.config.MaxClockSkew { // decided by a time that is known to be wrong
+		fireProposed{ref: m.Ref}.settle(d, Proposed{Fate: FateRefused})
+		return
+	}
 	candidates := d.candidatesSince(m.At)
 	if d.phase != dispatcherPlacing {
 		d.env.Emit(ProbeFireHeldBack)

@@ -169,7 +169,7 @@ func (e jobEdit) next(job orrery.Job, settled orrery.Decision) (time.Time, error
 	if due := store.OnlyDue(schedule); due.After(e.decided(settled)) && e.at.Sub(due) < late {
 		return due, nil
 	}
-	return schedule.Next(e.decidedUntil(settled)), nil
+	return schedule.Reaching(e.at).Next(e.decidedUntil(settled)), nil
 }
 
 // decided returns the latest due time that is decided after the edit.

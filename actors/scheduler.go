@@ -89,16 +89,17 @@ type schedulerWake struct{ turn uint64 }
 type Scheduler struct {
 	env Env
 
-	step    schedulerStep
-	term    uint64
-	clock   leaderClock
-	catalog *store.Catalog
-	turn    uint64        // grows with each step; other replies and timers are stale
-	stop    func()        // the timer; only while waiting
-	wakeAt  time.Duration // by Boot; only while waiting
-	firedAt time.Duration // by Boot; the last FireDue
-	pausing bool          // the wait is for the next FireDue; nothing ends it early
-	more    bool          // more was due than fit into the last FireDue
+	step     schedulerStep
+	term     uint64
+	clock    leaderClock
+	clockSet uint64 // index of the clock's last step
+	catalog  *store.Catalog
+	turn     uint64        // grows with each step; other replies and timers are stale
+	stop     func()        // the timer; only while waiting
+	wakeAt   time.Duration // by Boot; only while waiting
+	firedAt  time.Duration // by Boot; the last FireDue
+	pausing  bool          // the wait is for the next FireDue; nothing ends it early
+	more     bool          // more was due than fit into the last FireDue
 
 	ahead     time.Duration // how far a due time may be decided ahead without being undecided again
 	zoneSet   uint64        // the zone setting for which the next two fields hold
@@ -158,8 +159,9 @@ func (s *Scheduler) Receive(msg any) {
 	case LeadershipLost:
 		s.reset()
 	case ClockSet:
-		s.clock.Clock = m.Clock
-		if s.step == schedulerReading {
+		stepped := m.Index != s.clockSet
+		s.clock.Clock, s.clockSet = m.Clock, m.Index
+		if stepped && s.step == schedulerReading {
 			s.read() // the answer would compare the old time with timers that have been shifted
 		}
 		s.wake()
@@ -204,7 +206,7 @@ func (s *Scheduler) stale(msg any) bool {
 
 func (s *Scheduler) lead(m LeadershipGained) {
 	s.reset()
-	s.term, s.clock = m.Term, newLeaderClock(s.env, m)
+	s.term, s.clock, s.clockSet = m.Term, newLeaderClock(s.env, m), m.ClockSet
 	s.deferred = make(map[orrery.UID]deferredJob)
 	if s.led && s.env.Knob(KnobChronos511) {
 		return

@@ -39,7 +39,7 @@ func (s *Scheduler) catalogChanged(catalog *store.Catalog) {
 // timeline is [store.Catalog.Timeline] for a job that was read. state is nil if there is no catalog.
 func (s *Scheduler) timeline(def *store.Definition, head time.Time, state *orrerypb.JobState) (*orrery.Schedule, time.Time) {
 	if state == nil || s.env.Knob(KnobIgnoreCalendarEdit) {
-		return def.Schedule, head
+		return def.Schedule.Reaching(head), head
 	}
 	return s.catalog.Timeline(def, state)
 }

@@ -48,14 +48,15 @@ func (s *Scheduler) follow(m NextDuesRead) {
 // cannot read are reported when they come due.
 func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
 	schedule, head := s.timeline(job.Definition, job.Head, job.State)
+	written := s.catalog.LastEdit(job.Definition)
 	switch {
 	case schedule == nil:
 		return head
 	case job.Last.Sub(now) > s.ahead:
 		s.env.Emit(ProbeClockBarredDues)
-		return job.Schedule.Next(now)
-	case head.IsZero():
-		return head
+		return job.Schedule.Reaching(now).Next(now)
+	case head.IsZero(), head.After(now) && written.Sub(now) > s.ahead: // it was written by a clock that was ahead
+		return job.Schedule.Reaching(now).Next(later(now, job.Last))
 	}
-	return schedule.Follow(head, job.Last, s.catalog.LastEdit(job.Definition), job.Moved)
+	return schedule.Follow(head, job.Last, written, job.Moved)
 }

@@ -170,7 +170,7 @@ func (a *Watcher) follow(triggers []*orrerypb.WatchedTrigger) {
 			a.watches = append(a.watches, former[i])
 			former = slices.Delete(former, i, i+1)
 		} else {
-			w := &watch{spec: t, folder: newFolder(t.GetTrigger())}
+			w := &watch{spec: t, folder: newFolder(t.GetTrigger(), a.env.Boot())}
 			a.watches, added = append(a.watches, w), append(added, w)
 		}
 	}

@@ -20,6 +20,9 @@ const (
 	// scanOverdue is when a scan without an answer is reported: its drive probably hangs.
 	scanOverdue = time.Minute
 
+	// maxHidden bounds what is remembered while scans keep failing.
+	maxHidden = 100_000
+
 	// MaxSourceAge is the age at which a file no longer starts a run, and where a new subscription
 	// begins at the earliest: the key of an older one may be forgotten. The hour allows for clocks
 	// that differ.
@@ -47,28 +50,32 @@ type folder struct {
 	pattern string
 	settle  time.Duration
 	minSize int64
+	opened  time.Duration // by Boot
 
 	scanning bool
 	began    time.Duration // the last scan, by Boot
 	files    []seenFile    // the oldest first
 	next     int           // the file that is being booked
 	problem  string        // of the last scan
+
+	hidden map[string]seenFile // by path: what was seen since the last whole scan; nil: the last one was whole
 }
 
 type seenFile struct {
 	File
 	since  time.Duration // by Boot: it has had this size and time at least since then
+	fresh  bool          // by this machine's clock, it has changed since the watch began
 	booked bool
 }
 
 // newFolder returns nil unless the trigger is one of files.
-func newFolder(t *orrerypb.JobTrigger) *folder {
+func newFolder(t *orrerypb.JobTrigger, boot time.Duration) *folder {
 	if t.GetKind() != orrery.TriggerFile {
 		return nil
 	}
 	set, _ := orrery.TriggerOptions(orrery.TriggerFile)
 	o := set.Read(t.GetOptions())
-	return &folder{pattern: o.Text(orrery.TriggerFile), settle: o.Duration("settle"), minSize: o.Size("min_size")}
+	return &folder{pattern: o.Text(orrery.TriggerFile), settle: o.Duration("settle"), minSize: o.Size("min_size"), opened: boot}
 }
 
 // scan begins a scan, or reports the one that is overdue.
@@ -89,23 +96,30 @@ func (a *Watcher) scan(w *watch) {
 func (a *Watcher) scanned(w *watch, m Scanned) {
 	f := w.folder
 	if !m.Unchanged {
-		f.update(m.Files, a.env.Boot())
+		f.update(m.Files, m.Err == "", a.env.Boot(), a.env.Now())
 	}
 	f.scanning, f.next, f.problem = false, 0, m.Err
 	a.bookNextFile(w)
 }
 
-// update replaces the list of files. Those with the same size and time keep their state.
-func (f *folder) update(files []File, now time.Duration) {
-	known := make(map[string]seenFile, len(f.files))
+// update replaces the list of files. Those with the same size and time keep their state, also across a scan that is
+// not whole: on a drive that fails often, nothing would ever settle.
+func (f *folder) update(files []File, whole bool, boot time.Duration, now time.Time) {
+	known := f.hidden
+	if known == nil {
+		known = make(map[string]seenFile, len(f.files))
+	}
 	for _, s := range f.files {
 		known[s.Path] = s
 	}
-	f.files = make([]seenFile, len(files))
+	if f.files, f.hidden = make([]seenFile, len(files)), nil; !whole && len(known) <= maxHidden {
+		f.hidden = known
+	}
 	for i, file := range files {
 		s, found := known[file.Path]
 		if !found || s.Size != file.Size || !s.Modified.Equal(file.Modified) {
-			s = seenFile{since: now}
+			age := now.Sub(file.Changed)
+			s = seenFile{since: boot, fresh: -scanOverdue < age && age < boot-f.opened}
 		}
 		s.File = file
 		f.files[i] = s
@@ -118,7 +132,8 @@ func (a *Watcher) bookNextFile(w *watch) {
 	f := w.folder
 	for ; f.next < len(f.files); f.next++ {
 		switch s := f.files[f.next]; {
-		case s.booked || s.Size < f.minSize || s.Changed.Before(wire.Time(w.spec.GetSinceNs())):
+		case s.booked || s.Size < f.minSize:
+		case !s.fresh && s.Changed.Before(wire.Time(w.spec.GetSinceNs())): // that time may come from a clock that was ahead
 		case a.env.Now().Sub(s.Changed) > MaxSourceAge:
 			if f.problem == "" {
 				f.problem = "files over a week old, such as " + s.Path + ", start no run; remove them, or touch those that have not run"

@@ -113,6 +113,20 @@ func TestAFileIsBookedOnceWhenItIsComplete(t *testing.T) {
 	}
 }
 
+func TestFailedScansForgetNoFile(t *testing.T) {
+	w := newWatcherWorld(t, "m1", csvTrigger())
+	var booked []*orrerypb.BookRequest
+	for range 10 {
+		booked = append(booked, w.scans(1, "", csvFile("a", 1, 0))...)
+		w.wantCalls("scan")
+		w.give(Scanned{Ref: w.ref, Err: "stale file handle"})
+		w.pass(scanEvery)
+	}
+	if len(booked) != 1 {
+		t.Errorf("with every second scan failing, got %d bookings, want 1", len(booked))
+	}
+}
+
 func TestASlowScanSettlesNothing(t *testing.T) {
 	w := newWatcherWorld(t, "m1", csvTrigger())
 	w.scans(1, "", csvFile("a", 1, 0))

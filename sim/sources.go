@@ -63,9 +63,14 @@ func (p sourcesPort) later(f func()) {
 	p.agent.lane.after(takes, f)
 }
 
+// rarely reports whether the source misbehaves now, and notes it for the judge.
 func (p sourcesPort) rarely(what string) bool {
 	w := p.agent.member.world
-	return !w.nemesis.Stopped() && w.buggify(what)
+	if w.nemesis.Stopped() || !w.buggify(what) {
+		return false
+	}
+	w.history.SourceFaults = append(w.history.SourceFaults, w.now)
+	return true
 }
 
 func (p sourcesPort) answer(msg any) { p.agent.host.post(actors.WatcherName, msg) }

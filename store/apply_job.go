@@ -106,6 +106,9 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	if j.Disabled || j.Over {
 		j.NextNs = 0
 	}
+	if c.raisedTo(versionSetClock) && j.LastDecidedNs-c.at > int64(c.s.Config().MisfireAfter) {
+		c.meta.Zones = "" // it was off when the time stepped back: the leader must still revise it
+	}
 	c.setEdges(j, former)
 	c.t.put(defKey(j.Uid, j.Version), encode(record))
 	c.s.versions.put(j.def)

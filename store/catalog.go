@@ -232,7 +232,8 @@ func (c *Catalog) Move(jobs ...*orrerypb.MovedDue) *orrerypb.Command {
 // If head differs from the one in j, it must be moved before it is decided. def is the job's current
 // version; its Schedule is returned as it is if that is nil.
 func (c *Catalog) Timeline(def *Definition, j *orrerypb.JobState) (s *orrery.Schedule, head time.Time) {
-	s, head = def.Schedule, wire.Time(dueOf(j))
+	head = wire.Time(dueOf(j))
+	s = def.Schedule.Reaching(head)
 	if s == nil || len(def.calendars) == 0 || !enabled(j) {
 		return s, head
 	}

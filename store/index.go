@@ -267,8 +267,15 @@ func (s *State) Due(now time.Time, limit int) (due []DueJob, next time.Time) {
 	return due, next
 }
 
-// NextDues examines up to limit jobs after the given uid. It returns those with a next due time,
-// and those with decided due times that are still in the future. last is the highest uid
+// lacksHead reports whether a job without a next due time should have one: it was written by a clock that was
+// past its last.
+func (s *State) lacksHead(t *tx, j *orrerypb.JobState) bool {
+	schedule := s.scheduled(t, j.Uid, j.Version).Schedule
+	return schedule != nil && !schedule.Next(wire.Time(s.meta.LastAtNs)).IsZero()
+}
+
+// NextDues examines up to limit jobs after the given uid. It returns those that have or should have a next
+// due time, and those with decided due times that are still in the future. last is the highest uid
 // examined, or 0 if there are no more.
 func (s *State) NextDues(after orrery.UID, limit int) (found []NextDue, last orrery.UID) {
 	examined := 0
@@ -276,7 +283,7 @@ func (s *State) NextDues(after orrery.UID, limit int) (found []NextDue, last orr
 		t.scan(jobSpace, jobKey(uint64(after)+1), func(key, value string) bool {
 			j := new(orrerypb.JobState)
 			decode(value, j)
-			if dueOf(j) != 0 || j.PausedBy != "" || j.LastDecidedNs > s.meta.LastAtNs && enabled(j) {
+			if dueOf(j) != 0 || j.PausedBy != "" || enabled(j) && (j.LastDecidedNs > s.meta.LastAtNs || s.lacksHead(t, j)) {
 				found = append(found, s.nextDue(t, j))
 			}
 			examined, last = examined+1, orrery.UID(j.Uid)

@@ -75,7 +75,7 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 	x.Repairs, x.Author, x.RequestId, x.DueNs, x.Date = old.Id, c.author, request, old.DueNs, old.Date
 	x.Root, x.Parent, x.Parents, x.Given, x.Inherited = old.Root, old.Parent, old.Parents, old.Given, old.Inherited
 	x.Members, x.ByMember, x.Carried = old.Members, old.ByMember, old.Carried
-	pinned := len(old.Members) > 0 || len(old.Slots) > 1 || onSeveral(x.def) || orrery.CauseKind(old.Cause) == orrery.CauseBoot
+	pinned := len(old.Members) > 0 || onSeveral(x.def, old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseBoot
 	if pinned && len(old.Slots) > 0 && !c.s.knobs["repair-reruns-all"] {
 		x.Members, x.Carried = nil, map[string]*orrerypb.Values{}
 		for _, slot := range old.Slots {

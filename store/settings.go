@@ -109,15 +109,17 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 	return answer
 }
 
-// mayMove reports whether an item changes a job, and may. Only a calendar gives a due time to a job
-// that has none, unless the clock was ahead.
+// mayMove reports whether an item changes a job, and may. A job without a due time gets one from a
+// calendar, or after the clock was ahead.
 func (c *transaction) mayMove(j *job, moved *orrerypb.MovedDue) bool {
 	switch next := moved.NextNs; {
 	case next == j.NextNs:
 		otherHold := j.PausedBy != moved.PausedBy || j.PausedUntilNs != moved.PausedUntilNs
 		return otherHold && holdable(j.JobState) || len(j.def.calendars) > 0 && j.Revision != c.meta.Revision
-	case next != 0 && next <= j.LastDecidedNs, j.NextNs == 0 && len(j.def.calendars) == 0:
+	case next != 0 && next <= j.LastDecidedNs:
 		return c.undecide(j, next)
+	case j.NextNs == 0 && len(j.def.calendars) == 0:
+		return c.raisedTo(versionSetClock) && next > c.at
 	}
 	return true
 }

@@ -124,7 +124,7 @@ func (c *transaction) keepResults(x *execution, slot *orrerypb.SlotRecord) {
 			}
 		}
 	}
-	x.ByMember = x.ByMember || len(last.Result.GetResults()) > 0 && onSeveral(x.def)
+	x.ByMember = x.ByMember || len(last.Result.GetResults()) > 0 && onSeveral(x.def, x.ExecutionRecord)
 }
 
 // withResults returns a copy of a result with other results.
@@ -134,7 +134,8 @@ func withResults(r *orrerypb.Result, results map[string]string) *orrerypb.Result
 	return r
 }
 
-// onSeveral reports whether a job asks for all matching members, or for several.
-func onSeveral(def *Definition) bool {
-	return def.Job.Placement(orrery.ClusterConfig{}).Count() != 1
+// onSeveral reports whether a job asks for all matching members or for several, or the cluster's settings gave
+// an execution several.
+func onSeveral(def *Definition, x *orrerypb.ExecutionRecord) bool {
+	return len(x.Slots) > 1 || def.Job.Placement(orrery.ClusterConfig{}).Count() != 1
 }

@@ -61,7 +61,7 @@ func jobsOf(s *scenario.Scenario, h *promise.History, es editions, zone func(str
 		}
 	}
 	for _, j := range jobs {
-		j.valid = j.validity(writes[j.name])
+		j.valid = j.validity(writes[j.name]).within(spans{{0, j.spent(h)}})
 		j.off = j.Disabled && len(writes[j.name]) == 1
 		j.dues, j.pausing = j.calendar(h, es), es.pausing(h, zone, j.coveredBy)
 	}
@@ -139,7 +139,7 @@ func done(r *promise.Request) bool {
 }
 
 // validity returns when the job was as the scenario defines it: from its first write to the next request that may
-// have changed it. Toggles enable and disable it. An ephemeral job ends with its first success.
+// have changed it. Toggles enable and disable it.
 func (j *job) validity(writes []*promise.Request) (valid spans) {
 	enabled := j.Disabled // the first write toggles it, too
 	for i, r := range writes {
@@ -155,12 +155,24 @@ func (j *job) validity(writes []*promise.Request) (valid spans) {
 			valid = append(valid, span{r.Answered, until})
 		}
 	}
-	for _, p := range j.processes {
-		if j.Ephemeral && p.Result.Succeeded {
-			valid = valid.within(spans{{0, p.Ended}})
+	return valid
+}
+
+// spent returns when an ephemeral job ends: with its first success, even one that a client only records.
+func (j *job) spent(h *promise.History) time.Duration {
+	end := forever
+	for i := 0; j.Ephemeral && i < len(j.processes); i++ {
+		p := j.processes[i]
+		if p.Result.Succeeded {
+			end = min(end, p.Ended)
+		}
+		for _, r := range h.Requests {
+			if repair := r.Request.GetRepair(); repair.GetDone() && repair.GetExecution() == uint64(p.Attempt.Execution) {
+				end = min(end, r.Sent)
+			}
 		}
 	}
-	return valid
+	return end
 }
 
 // began reports whether some work began by a time; if another will do, with any process that began since.

@@ -35,6 +35,7 @@ func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone 
 		job.occupied = j.occupied(job, func(*promise.Process) bool { return true })
 		job.today = j.occupied(job, func(p *promise.Process) bool { return !j.ofBackfill(p) })
 		job.lacking, job.lackingOn = j.contest(job)
+		j.excludeFormer(job)
 		job.past = join(j.executions(job, j.ofBackfill))
 		j.limits(job)
 		for _, other := range j.jobs {
@@ -175,6 +176,25 @@ func (j *judge) expect(job *job, w work) {
 	default:
 		j.judged++
 		j.breach(late, "%s: %s had not started by %s, though a majority of the servers was connected and a member had room", job.name, w.what, promise.Moment(late))
+	}
+}
+
+// excludeFormer keeps a job with parameters from each member until that is upgraded.
+func (j *judge) excludeFormer(job *job) {
+	if !j.former || job.Params == nil {
+		return
+	}
+	if job.lackingOn == nil {
+		job.lackingOn = map[string]spans{}
+	}
+	for _, m := range job.on {
+		until := forever
+		for _, f := range j.history.Faults {
+			if f.Verb == "upgrade" && f.To >= 0 && slices.Contains(f.Members, m) {
+				until = min(until, f.To+settle)
+			}
+		}
+		job.lackingOn[m] = join(append(job.lackingOn[m], span{0, until}))
 	}
 }
 

@@ -166,13 +166,20 @@ func (w *timekeeping) checkSources(j *job, blocked spans) {
 	const scans = 15 * time.Second // to notice a file, and to see that it has settled
 	v := j.versions[0]
 	watched := len(j.versions) == 1 && !j.deleted.happened() && slices.ContainsFunc(w.Members, func(m Member) bool { return w.watches(m, v) })
+	ends := w.requiredUntil()
+	if !v.def.ExpiresAt.IsZero() {
+		ends = min(ends, w.wall(v.def.ExpiresAt.UnixNano())-w.skew)
+	}
+	if j.over.happened() {
+		ends = min(ends, j.over.at)
+	}
 	for _, trigger := range v.def.Triggers {
 		for _, f := range w.Files {
 			matches, _ := path.Match(trigger.Options["file"], f.Path)
 			seen := slices.ContainsFunc(f.Members, func(m string) bool { return w.watches(w.member(m), v) })
 			if matches && watched && seen && f.Begun > v.at+w.skew && f.Complete >= 0 && !w.unknowable.touch(v.at, f.Complete) {
 				settle, _ := time.ParseDuration(cmp.Or(trigger.Options["settle"], "10s"))
-				w.checkFileBooked(j, f, settle+scans)
+				w.checkFileBooked(j, f, settle+scans, ends)
 			}
 		}
 		for _, m := range w.Messages {
@@ -183,7 +190,7 @@ func (w *timekeeping) checkSources(j *job, blocked spans) {
 			b := j.keys[m.Key]
 			if acked, ok := m.Acked[j.name]; ok && watched && (b == nil || b.at > acked) {
 				w.violation(acked, "the message %s was acknowledged for %s at %s, before it was booked", m.Key, j.name, moment(acked))
-			} else if by := blocked.calm(max(m.Published, v.at), time.Minute); b == nil && watched && by < w.requiredUntil() && !j.bookedSince(by-time.Minute) {
+			} else if by := blocked.calm(max(m.Published, v.at), time.Minute); b == nil && watched && by < ends && !j.bookedSince(by-time.Minute) {
 				w.violation(by, "the message %s had not started %s by %s, although that had room", m.Key, j.name, moment(by))
 			}
 		}
@@ -223,12 +230,21 @@ func (t *checker) checkFiles(j *job) {
 	}
 }
 
-// checkFileBooked checks that a complete file is booked within some time of a calm cluster, unless it is deleted before.
-func (w *timekeeping) checkFileBooked(j *job, f File, within time.Duration) {
+// slowScan is the longest that a scan of the simulator takes.
+const slowScan = 4 * time.Second
+
+// checkFileBooked checks that a complete file is booked within some time of a calm cluster and folder, unless it is
+// deleted before.
+func (w *timekeeping) checkFileBooked(j *job, f File, within, ends time.Duration) {
 	w.checks++
 	limit, until := w.excused.calm(f.Complete, within), cmp.Or(max(f.Deleted, 0), w.End)
+	for _, at := range w.SourceFaults {
+		if f.Complete-slowScan <= at && at <= limit {
+			limit = max(limit, w.excused.calm(at+slowScan, within))
+		}
+	}
 	booked := slices.ContainsFunc(j.bookings, func(b *booking) bool { return b.request.GetSource() == f.Path && f.Complete <= b.at && b.at <= limit })
-	if !booked && limit < min(until, w.requiredUntil()) {
+	if !booked && limit < min(until, ends) {
 		w.violation(limit, "%s was complete at %s, but had not started %s by %s", f.Path, moment(f.Complete), j.name, moment(limit))
 	}
 }

@@ -25,7 +25,7 @@ type load struct {
 	requests       int // answers that must still be remembered
 	notifications  int // notifications that may still be in the outbox
 	held           int // longest clog of the network or pause of a member, in seconds
-	recentRequests int // requests sent in the last minute
+	recentRequests int // tries of the requests that were open in the last minute
 }
 
 // bounds are the limits, by the name in Peak. A leak, an endless loop or a growing queue
@@ -159,18 +159,18 @@ func (l *loads) at(at time.Duration) load {
 	now := l.load
 	// Data is only removed while there is a leader, and with a delay.
 	late := at - janitorDelay - l.h.leaderless(at)
-	now.recentRequests = l.h.requestsSent(at-time.Minute, at)
+	now.recentRequests = l.h.tries(at-time.Minute, at)
 	now.notifications = between(l.closed, late, at)
 	now.history = min(l.history, int(cfg.HistoryMaxBytes/minRecordBytes)+now.notifications)
 	now.requests = min(between(l.asked, late-cfg.RequestsMaxAge, at), cfg.RequestsKept+between(l.asked, late, at))
 	return now
 }
 
-// requestsSent returns the number of requests sent in a period.
-func (h *History) requestsSent(from, to time.Duration) (n int) {
+// tries counts the tries of the requests that were open in a period. A frozen member gets them all at once.
+func (h *History) tries(from, to time.Duration) (n int) {
 	for i := range h.Requests {
-		if sent := h.Requests[i].Sent; from <= sent && sent <= to {
-			n++
+		if r := &h.Requests[i]; r.Sent <= to && (r.Answered < 0 || r.Answered >= from) {
+			n += max(1, r.Tries)
 		}
 	}
 	return n

@@ -37,7 +37,7 @@ type oracleKey struct {
 	drawn          hashSource
 	dst            orrery.DST
 	from, until    int64
-	created        int64  // only for @every, which counts from then
+	created, reach int64  // only for @every, which counts from then
 	days           string // with for_date
 	calendars      *calendars
 }
@@ -62,7 +62,7 @@ func (w *calendarWalk) written(v *version) {
 	fired := w.version != nil && !w.version.def.Disabled
 	same := w.version != nil && w.version.def.SameSchedule(v.def)
 	w.version = v
-	if !same || v.revised {
+	if !same || v.revised || v.reach != 0 {
 		w.read(v)
 	}
 	if w.oracle == nil || v.def.Disabled || fired && same {
@@ -107,12 +107,12 @@ func (l *ledger) oracleOf(v *version) (*oracle, error) {
 		key.drawn = hashSourceOf(v.def, v.config)
 	}
 	if strings.Contains(key.schedule, "@every") {
-		key.created = v.job.created
+		key.created, key.reach = v.job.created, v.reach
 	}
 	if o := l.oracles[key]; o != nil {
 		return o, nil
 	}
-	o, err := newOracle(v.def, v.config, key.calendars, wire.Time(v.job.created))
+	o, err := newOracle(v.def, v.config, key.calendars, wire.Time(v.job.created), v.reach)
 	if err != nil {
 		return nil, err
 	}

@@ -100,6 +100,9 @@ func (w *dueWalk) written(v *version) {
 		return
 	}
 	if same {
+		if v.reach != former.reach {
+			w.schedule = w.parse(v)
+		}
 		return
 	}
 	w.schedule = w.parse(v)
@@ -121,7 +124,7 @@ func (w *dueWalk) parse(v *version) *orrery.Schedule {
 		w.violation(v.at, "%s was written with a schedule that cannot be read: %v", w.job.name, err)
 		return nil
 	}
-	return schedule
+	return schedule.Reaching(wire.Time(v.reach))
 }
 
 // onlyDue returns the due time of a schedule with only one, such as @at; 0: it has none or

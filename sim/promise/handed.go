@@ -100,7 +100,7 @@ func (x *execution) resultsByMember() map[string]map[string]string {
 }
 
 func (x *execution) onSeveral() bool {
-	return x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
+	return len(x.chosen) > 1 || x.repairs != nil && x.repairs.onSeveral() || x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
 }
 
 // results returns what a closed execution hands on, by path. Those of several members are objects.

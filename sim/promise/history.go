@@ -55,6 +55,8 @@ type History struct {
 	API     bool // clients used the HTTP API; see FillIn
 
 	log *ledger // the parsed commits, for the checkers
+
+	SourceFaults []time.Duration // when a folder or a broker misbehaved, ascending
 }
 
 // Member is a member as the scenario defined it.

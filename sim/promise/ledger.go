@@ -82,6 +82,8 @@ type job struct {
 	uid        orrery.UID
 	name       string
 	created    int64      // stamp of the first write
+	updated    int64      // stamp of the last write
+	reach      int64      // back to when @every reaches, if the job was created by a clock that was ahead; 0: it was not
 	versions   []*version // in order
 	deleted    point
 	decisions  []*decision
@@ -116,7 +118,8 @@ type version struct {
 	next   int64                // the head it set or kept; 0: none
 
 	calendars *calendars // current at the write
-	revised   bool       // it was not written, but continues the previous version with other calendars
+	revised   bool       // it was not written, but continues the previous version with other calendars or another reach
+	reach     int64      // that of its job
 }
 
 // decision moves a job's head.

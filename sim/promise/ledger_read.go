@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -163,10 +164,7 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.revive(j)
 		j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: e.GetNextNs(), version: j.current(), config: r.config, paused: r.paused})
 	case store.EventDueMoved:
-		j := r.job(e)
-		if n := len(j.decisions); n > 0 && e.GetNextNs() != 0 && e.GetNextNs() <= j.decisions[n-1].last() {
-			j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: e.GetNextNs(), undone: true})
-		}
+		r.moved(r.job(e), e)
 	case store.EventClockSet:
 		if r.set++; len(r.catalogs) > 1 {
 			r.revise(func(c *catalog) { c.stepped(r.stamp + e.GetForNs()) })
@@ -250,6 +248,26 @@ func (r *reader) configured() {
 	}
 }
 
+// moved enters the move of a head to a time that was decided, or that is before the job's last write. Either happened
+// by a clock that was ahead.
+func (r *reader) moved(j *job, e *orrerypb.Event) {
+	next, until := e.GetNextNs(), j.updated
+	if n := len(j.decisions); n > 0 {
+		until = max(until, j.decisions[n-1].last())
+	}
+	if next == 0 || next > until {
+		return
+	}
+	if v := j.current(); v != nil && next < j.created {
+		again := *v
+		j.reach = min(next, cmp.Or(j.reach, next))
+		again.point, again.reach, again.revised = r.point, j.reach, true
+		j.versions = append(j.versions, &again)
+	}
+	j.updated = min(j.updated, r.stamp)
+	j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: next, undone: true})
+}
+
 // job returns the job of an event.
 func (r *reader) job(e *orrerypb.Event) *job {
 	uid := orrery.UID(e.GetUid())
@@ -331,8 +349,11 @@ func (r *reader) fulfilled(x *execution) bool {
 // written makes a version of a job the current one.
 func (r *reader) written(e *orrerypb.Event) {
 	j := r.job(e)
-	j.over = point{}
-	v := &version{point: r.point, job: j, number: e.GetVersion(), config: r.config, next: e.GetNextNs(), calendars: r.catalogAt(r.point).calendars}
+	j.over, j.updated = point{}, r.stamp
+	if r.stamp < j.created {
+		j.reach = min(r.stamp, cmp.Or(j.reach, r.stamp))
+	}
+	v := &version{point: r.point, job: j, reach: j.reach, number: e.GetVersion(), config: r.config, next: e.GetNextNs(), calendars: r.catalogAt(r.point).calendars}
 	if e.GetKind() == store.EventJobPut {
 		v.def = withCompat(wire.ToJob(r.puts[jobVersion{j.uid, v.number}]), r.config)
 	} else if former := j.current(); former != nil {

@@ -22,6 +22,7 @@ type oracle struct {
 	fields      *fields       // nil: another kind of schedule, or never due by itself
 	every       time.Duration // 0: none; with fields, these give the due times after the anchor
 	anchor      int64
+	reach       int64 // the anchor moves back by whole periods, up to this time; 0: not at all
 	once        int64 // 0: none
 	from, until int64 // limits of the job; 0: none
 	dst         orrery.DST
@@ -268,7 +269,7 @@ var namedSchedules = map[string]string{
 }
 
 // newOracle parses the schedule of a job created at the given time.
-func newOracle(def orrery.Job, cfg orrery.ClusterConfig, c *calendars, created time.Time) (*oracle, error) {
+func newOracle(def orrery.Job, cfg orrery.ClusterConfig, c *calendars, created time.Time, reach int64) (*oracle, error) {
 	text, zone := ownZone(def.Schedule)
 	location, err := orrery.LoadZone(cmp.Or(zone, def.Timezone, cfg.Zone))
 	if err != nil {
@@ -276,13 +277,16 @@ func newOracle(def orrery.Job, cfg orrery.ClusterConfig, c *calendars, created t
 	}
 	o := &oracle{zone: location, dst: def.DST, days: daysOf(def, c), from: unixNanos(def.StartsAt), until: unixNanos(def.ExpiresAt)}
 	o.anchor = cmp.Or(o.from, unixNanos(created.Truncate(time.Second)))
+	if o.from == 0 {
+		o.reach = reach
+	}
 	lines := regexp.MustCompile("[;\n]+").Split(text, -1)
 	if len(lines) == 1 || !strings.ContainsAny(text, ";@") && len(strings.Fields(text)) < 8 {
 		return o, o.read(text, hashSourceOf(def, cfg))
 	}
 	for _, line := range lines {
 		line, _ = ownZone(line)
-		one := &oracle{zone: location, dst: def.DST, days: o.days, anchor: o.anchor, until: o.until}
+		one := &oracle{zone: location, dst: def.DST, days: o.days, anchor: o.anchor, reach: o.reach, until: o.until}
 		if err := one.read(line, hashSourceOf(def, cfg)); err != nil {
 			return nil, err
 		}
@@ -328,21 +332,23 @@ func (o *oracle) readEvery(text string) error {
 	text, from, _ := strings.Cut(text, " from ")
 	for _, layout := range []string{time.RFC3339, time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04:05"} {
 		if at, err := time.ParseInLocation(layout, strings.Replace(from, " ", "T", 1), o.zone); err == nil {
-			o.anchor = at.UnixNano()
+			o.anchor, o.reach = at.UnixNano(), 0
 		}
 	}
 	var err error
-	if o.every, err = time.ParseDuration(text); err == nil {
-		return nil
-	}
 	byDays := false
-	for _, part := range regexp.MustCompile(`([0-9.]+) *([a-z])`).FindAllStringSubmatch(strings.ToLower(text), -1) {
-		many, _ := strconv.ParseFloat(part[1], 64)
-		o.every += time.Duration(many * float64(lengths[part[2]]))
-		byDays = byDays || lengths[part[2]] > time.Hour
+	if o.every, err = time.ParseDuration(text); err != nil {
+		for _, part := range regexp.MustCompile(`([0-9.]+) *([a-z])`).FindAllStringSubmatch(strings.ToLower(text), -1) {
+			many, _ := strconv.ParseFloat(part[1], 64)
+			o.every += time.Duration(many * float64(lengths[part[2]]))
+			byDays = byDays || lengths[part[2]] > time.Hour
+		}
 	}
 	if o.every == 0 {
 		return fmt.Errorf("%q is not a period", text)
+	}
+	if o.reach != 0 && o.reach < o.anchor {
+		o.anchor -= (o.anchor - o.reach) / int64(o.every) * int64(o.every)
 	}
 	if byDays {
 		o.fields = o.eachDays(int64(o.every) / dayNanos)

@@ -56,7 +56,7 @@ func TestOracleOnKnownTimes(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			o, err := newOracle(orrery.Job{Schedule: c.schedule, Timezone: c.zone, DST: c.dst}, orrery.ClusterConfig{}, nil, epoch)
+			o, err := newOracle(orrery.Job{Schedule: c.schedule, Timezone: c.zone, DST: c.dst}, orrery.ClusterConfig{}, nil, epoch, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -85,7 +85,7 @@ func TestOracleRefuses(t *testing.T) {
 		"*/0 * * * *": "step", "CRON_TZ=Nowhere/Land 0 0 * * *": "zone", "20~10 * * * *": "backwards", "@sometimes": "1 fields",
 		"0 0 L-x * *": "days before the last", "0 0 * * MON#6": "count of weeks",
 	} {
-		if _, err := newOracle(orrery.Job{Schedule: schedule}, orrery.ClusterConfig{}, nil, epoch); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := newOracle(orrery.Job{Schedule: schedule}, orrery.ClusterConfig{}, nil, epoch, 0); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", schedule, err, want)
 		}
 	}
@@ -205,7 +205,7 @@ func sameDues(t *rapid.T, job orrery.Job, at time.Time) (compared int) {
 	if err != nil {
 		return 0 // never due
 	}
-	o, err := newOracle(job, orrery.ClusterConfig{}, nil, created)
+	o, err := newOracle(job, orrery.ClusterConfig{}, nil, created, 0)
 	if err != nil {
 		t.Fatalf("%q: %v", job.Schedule, err)
 	}
@@ -268,7 +268,7 @@ func TestDaysAgainstTheScheduler(t *testing.T) {
 			t.Fatal(err)
 		}
 		job.ExpiresAt = epoch.AddDate(2, 0, 0)
-		o, err := newOracle(job, cfg, &calendars{dates: map[string][]string{"holidays": entries}}, epoch)
+		o, err := newOracle(job, cfg, &calendars{dates: map[string][]string{"holidays": entries}}, epoch, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
