@@ -37,6 +37,7 @@ const (
 	CauseBoot                       // a member's machine booted; the execution runs on that member
 	CauseBooking                    // a call, a file, a message, or a user with a key or a time
 	CauseRepair                     // it takes the place of one that did not succeed
+	CausePing                       // a run elsewhere that no due time waited for
 )
 
 // Outcome is how an execution, or one of its slots, ended. OutcomeNone means that it is still
@@ -92,6 +93,8 @@ const (
 	ReasonUnmet         Reason = "unmet"        // the jobs in WaitFor had not ended as required within WaitLimit
 	ReasonParameters    Reason = "parameters"   // a value was missing or wrong; never retried
 	ReasonResults       Reason = "results"      // the command wrote results that are malformed or too long
+	ReasonNoPing        Reason = "no_ping"      // a job elsewhere did not report a run in time
+	ReasonElsewhere     Reason = "elsewhere"    // the cluster cannot start it, as the job runs elsewhere
 
 	// ReasonUnplaced means that an execution has waited longer than MisfireAfter for a member:
 	// none matches, or the matching ones are full. It also marks a due time that was skipped
@@ -103,7 +106,7 @@ const (
 var Reasons = []Reason{
 	ReasonExit, ReasonTimeout, ReasonDeadline, ReasonStartDeadline, ReasonUser, ReasonReplaced, ReasonOverlap, ReasonQueueFull, ReasonMisfire, ReasonUnplaced,
 	ReasonPaused, ReasonDisabled, ReasonEarly, ReasonDeleted, ReasonCutOff, ReasonSilent, ReasonRestarted, ReasonRefused, ReasonShutdown, ReasonStartFailed,
-	ReasonOver, ReasonRestored, ReasonUnmet, ReasonParameters, ReasonResults,
+	ReasonOver, ReasonRestored, ReasonUnmet, ReasonParameters, ReasonResults, ReasonNoPing, ReasonElsewhere,
 }
 
 // Result is how an attempt ended, as reported by its member.

@@ -233,6 +233,9 @@ func (j Job) WithDefaults(cfg ClusterConfig) Job {
 	if j.asDkron(cfg) {
 		j = j.withDkronDefaults()
 	}
+	if j.Elsewhere() {
+		j = j.withElsewhereDefaults()
+	}
 	if j.Overlap == OverlapQueue {
 		setDefault(&j.QueueLimit, defaultQueueLimit)
 	}

@@ -93,6 +93,7 @@ var executorSets = []*OptionSet{
 		{Name: "saslMechanism", Kind: OptionWord, Words: []string{"sha256", "sha512", "plain"}, With: []string{"saslUsername", "saslPassword"}, About: "SASL mechanism: SCRAM with SHA-256 or SHA-512, or PLAIN"},
 		{Name: "tlsEnable", Kind: OptionSwitch, Default: "false", About: "connect with TLS", Also: []string{"tls", "ssl"}},
 	}, tlsOptions("tlsInsecureSkipVerify"), callOptions)},
+	elsewhereSet,
 	{Name: "gcppubsub", Plugin: true, About: "sends a message to a Google Cloud Pub/Sub topic", Options: []Option{
 		{Name: "project", Required: true, About: "ID of the project"},
 		{Name: "topic", Required: true, About: "topic to send to"},

@@ -32,7 +32,7 @@ var (
 	retryNodeNames = enum[RetryNode]{kind: "retry.node", texts: []string{"any", "same", "different"}}
 	notifyOnNames  = enum[NotifyOn]{kind: "notify.on", texts: []string{"default", "always", "failure", "never"}}
 	notifyEndNames = enum[NotifyEnds]{kind: "notify.after", texts: []string{"none", "failure", "all"}}
-	causeNames     = enum[CauseKind]{kind: "cause", texts: []string{"scheduled", "catch_up", "manual", "chain", "backfill", "boot", "booking", "repair"}}
+	causeNames     = enum[CauseKind]{kind: "cause", texts: []string{"scheduled", "catch_up", "manual", "chain", "backfill", "boot", "booking", "repair", "ping"}}
 	paramTypeNames = enum[ParamType]{kind: "params.type", texts: []string{"text", "number", "boolean", "date"}}
 	outcomeNames   = enum[Outcome]{kind: "outcome", texts: []string{"none", "succeeded", "failed", "lost", "cancelled", "skipped"}}
 	stateNames     = enum[State]{kind: "state", texts: []string{"queued", "running", "backoff", "cancelling", "closed"}}

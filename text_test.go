@@ -23,7 +23,7 @@ func TestEnumNames(t *testing.T) {
 	testWords(t, RetryDifferent)
 	testWords(t, NotifyNever)
 	testWords(t, NotifyEndsAll)
-	testWords(t, CauseRepair)
+	testWords(t, CausePing)
 	testWords(t, OutcomeSkipped)
 	testWords(t, StateClosed)
 }

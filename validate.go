@@ -67,6 +67,7 @@ var jobChecks = []func(Job, ClusterConfig) error{
 	Job.checkTexts,
 	Job.checkOwner,
 	Job.checkSchedule,
+	Job.checkElsewhere,
 	Job.checkTags,
 	Job.checkOverlap,
 	Job.checkMisfire,

@@ -78,7 +78,7 @@ func (d *Dispatcher) openRead(m OpenRead) {
 func (d *Dispatcher) mirror(je store.JobExecution) {
 	x := je.Execution
 	for i, slot := range x.GetSlots() {
-		if orrery.State(slot.GetState()) != orrery.StateRunning {
+		if orrery.State(slot.GetState()) != orrery.StateRunning || x.GetElsewhere() {
 			continue
 		}
 		id := orrery.AttemptID{Execution: orrery.ExecutionID(x.GetId()), Slot: i, N: int(slot.GetN())}
@@ -159,6 +159,9 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 		execution := orrery.ExecutionID(e.GetExecution())
 		switch e.GetKind() {
 		case store.EventAttemptAssigned:
+			if e.GetIncarnation() == 0 {
+				break // it runs elsewhere
+			}
 			d.assigned(id, fence, e.GetMember(), e.GetIncarnation()).own = true
 			delete(d.unplaced.checkAt, execution)
 			d.wanted[id.Execution] = true

@@ -42,7 +42,7 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 	r.write = &pendingWrite{term: g.term}
 	if name, wanted := jobWanted(r.body); wanted {
 		r.write.ref = g.newRef(r)
-		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: r.write.ref, Name: name})
+		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: r.write.ref, Name: name, UUID: r.body.GetPing().GetUuidHash()})
 		return
 	}
 	if versionWanted(r.body) {
@@ -97,6 +97,8 @@ func jobWanted(r *orrerypb.Request) (name string, wanted bool) {
 		return b.ClearHistory.GetName(), true
 	case *orrerypb.Request_Book:
 		return b.Book.GetName(), true
+	case *orrerypb.Request_Ping:
+		return b.Ping.GetName(), true
 	case *orrerypb.Request_WriteNamed:
 		return configName, true
 	}
@@ -148,6 +150,9 @@ func (g *Gateway) jobRead(m JobRead) {
 		command.Body, err = edit.backfill(b.Backfill)
 	case *orrerypb.Request_Book:
 		command.Body, err = edit.book(b.Book, r.body.GetRequestId(), g.env)
+	case *orrerypb.Request_Ping:
+		command.Body, err = edit.ping(b.Ping)
+		err = cmp.Or(err, g.checkRaised(command, m.Version))
 	case *orrerypb.Request_WriteNamed:
 		command.Body, err = writeNamed(b.WriteNamed, m.Config)
 	case *orrerypb.Request_ClearHistory:

@@ -424,6 +424,7 @@ type ReadJob struct {
 	ReplyTo string
 	Ref     uint64
 	Name    string
+	UUID    string // its hash, instead of Name
 }
 
 type JobRead struct {

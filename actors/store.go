@@ -426,6 +426,9 @@ func (s *Store) readDue(m ReadDue) DueRead {
 }
 
 func (s *Store) readJob(m ReadJob) JobRead {
+	if m.UUID != "" {
+		m.Name = s.state.NameOfUUID(m.UUID)
+	}
 	def, state := s.state.InForce(m.Name)
 	read := JobRead{
 		Ref: m.Ref, Definition: def, State: state, Catalog: s.state.Catalog(),

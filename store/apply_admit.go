@@ -15,7 +15,7 @@ import (
 // that may start is assigned to members if any were chosen; admit reports whether they were used.
 func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) bool {
 	c.emitCreated(x)
-	return !c.await(j, x) && c.enter(j, x, members)
+	return !c.admitElsewhere(j, x) && !c.await(j, x) && c.enter(j, x, members)
 }
 
 // enter starts, queues or skips an execution, as the current overlap policy says.

@@ -345,6 +345,10 @@ func (c *transaction) stopAttempts(x *execution, reason orrery.Reason) bool {
 		c.close(x, outcome, reason)
 		return true
 	}
+	if x.Elsewhere { // nobody can be told to stop it
+		c.endElsewhere(x, outcome, reason)
+		return true
+	}
 	closeBackoffs(x, outcome)
 	if runs(x.ExecutionRecord) {
 		c.emitExecution(x, &orrerypb.Event{Kind: EventCancelling, Reason: string(reason)})
@@ -445,7 +449,10 @@ func (c *transaction) tooLate(x *execution) bool {
 // skipLate closes an execution that did not start in time.
 func (c *transaction) skipLate(x *execution) {
 	reason := orrery.ReasonStartDeadline
-	if awaits(x.ExecutionRecord) {
+	switch {
+	case x.Elsewhere:
+		reason = orrery.ReasonNoPing
+	case awaits(x.ExecutionRecord):
 		reason = orrery.ReasonUnmet
 	}
 	c.reportMissed(c.job(x.Uid), x, reason)

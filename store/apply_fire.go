@@ -98,7 +98,7 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 			x.Cause = uint32(orrery.CauseCatchUp)
 		}
 		x.DueNs, x.Date = fire.DueNs, c.dated(fire.Date)
-		if c.tooLate(x) {
+		if c.tooLate(x) && !x.Elsewhere {
 			c.emitCreated(x)
 			c.skipLate(x)
 			continue
@@ -144,7 +144,7 @@ func lastOf(d *orrerypb.Decision) int64 {
 func (c *transaction) recordSkipped(j *job, d *orrerypb.Decision) {
 	x := c.newExecution(j, orrery.CauseScheduled)
 	x.DueNs, x.SkippedToNs, x.Pause = d.SkippedFromNs, d.SkippedToNs, d.SkippedPause
-	if !makesUp(j, d) && x.Pause == "" && d.SkippedReason != string(orrery.ReasonRestored) {
+	if !makesUp(j, d) && !x.Elsewhere && x.Pause == "" && d.SkippedReason != string(orrery.ReasonRestored) {
 		c.reportMissed(j, x, orrery.Reason(d.SkippedReason))
 	}
 	c.close(x, orrery.OutcomeSkipped, orrery.Reason(d.SkippedReason))
@@ -161,6 +161,7 @@ func (c *transaction) newExecution(j *job, cause orrery.CauseKind) *execution {
 	if c.raisedTo(versionPriority) && j.def != nil { // a deleted job may have none, and runs no more
 		x.Rank = rankOf(j.def.Job.Priority)
 	}
+	x.Elsewhere = c.raisedTo(versionPings) && j.def != nil && j.def.Job.Elsewhere()
 	c.executions[x.Id] = x
 	return x
 }
@@ -189,7 +190,7 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 	if command.Unknown && c.raisedTo(versionValues) {
 		return outdated("job %q was created while its run was computed", j.Name)
 	}
-	if refused := refuseDisabled(j); refused != nil {
+	if refused := cmp.Or(refuseElsewhere(j), refuseDisabled(j)); refused != nil {
 		return refused
 	}
 	x := c.newExecution(j, orrery.CauseManual)

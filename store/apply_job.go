@@ -27,7 +27,7 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 	if refused := c.checkSecrets(command); refused != nil {
 		return refused
 	}
-	if refused := cmp.Or(c.checkDues(j, command), c.checkUses(j, command.Job), c.checkWatches(command)); refused != nil {
+	if refused := cmp.Or(c.checkDues(j, command), c.checkUses(j, command.Job), c.checkWatches(command), c.checkUUIDs([]*orrerypb.PutJob{command}, nil)); refused != nil {
 		return refused
 	}
 	return changedJob(c.write(command))
@@ -195,12 +195,15 @@ func (c *transaction) remove(j *job, reason orrery.Reason) {
 // abandon closes the slots in back-off of a deleted job's execution, and the execution unless
 // an attempt is running.
 func (c *transaction) abandon(x *execution) {
-	if len(x.Slots) == 0 {
+	switch {
+	case len(x.Slots) == 0:
 		c.close(x, orrery.OutcomeCancelled, orrery.ReasonDeleted)
-		return
+	case x.Elsewhere: // no ping can reach it any more
+		c.stopAttempts(x, orrery.ReasonDeleted)
+	default:
+		closeBackoffs(x, orrery.OutcomeCancelled)
+		c.closeIfDone(x)
 	}
-	closeBackoffs(x, orrery.OutcomeCancelled)
-	c.closeIfDone(x)
 }
 
 // setEnabled enables or disables a job, as a new version of it. Before it is disabled, its past
@@ -367,7 +370,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 			return refused
 		}
 	}
-	return cmp.Or(c.checkWatches(command.Puts...), c.checkChains(command))
+	return cmp.Or(c.checkWatches(command.Puts...), c.checkUUIDs(command.Puts, command.Deletes), c.checkChains(command))
 }
 
 func duplicateIn(command *orrerypb.WriteJobs) (name string, twice bool) {

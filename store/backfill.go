@@ -97,6 +97,9 @@ func (c *transaction) startBackfill(command *orrerypb.StartBackfill, request str
 		}
 		jobs = append(jobs, j)
 	}
+	if refused := refuseElsewhere(jobs...); refused != nil {
+		return refused
+	}
 	answer, id := changedJob(jobs[0]), uint64(0)
 	answer.Execution = c.meta.LastExecution + 1
 	if c.raisedTo(versionDates) {

@@ -51,7 +51,7 @@ func (c *transaction) book(command *orrerypb.Book) *orrerypb.Answer {
 	if former != nil && !replaces && !c.s.knobs["forget-booking-key"] {
 		return answer
 	}
-	if refused := c.check(j.Name, j, 0, command.Base); refused != nil {
+	if refused := cmp.Or(c.check(j.Name, j, 0, command.Base), refuseElsewhere(j)); refused != nil {
 		return refused
 	}
 	b := &orrerypb.Booking{

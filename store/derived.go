@@ -18,6 +18,7 @@ type jobIndex struct {
 	disabled      btree.Set[uint64]
 	failing       btree.Set[uint64] // the last run failed or was lost
 	maybeUnplaced btree.Set[uint64] // the latest due time may have found no member
+	strayPinged   btree.Set[uint64] // a run elsewhere was reported while members ran the job
 	known         map[uint64]*known // filled by searches; missing ones are looked up
 	streaks       streaks
 }
@@ -27,6 +28,7 @@ func (f *jobIndex) update(j *orrerypb.JobState) {
 	setMembership(&f.disabled, j.Uid, j.Disabled && !j.Deleted)
 	setMembership(&f.failing, j.Uid, isFailure(j.LastOutcome) && !j.Deleted)
 	setMembership(&f.maybeUnplaced, j.Uid, (j.Open > 0 || j.LastSkipNs > max(j.LastSuccessNs, j.LastErrorNs)) && !j.Deleted)
+	setMembership(&f.strayPinged, j.Uid, j.StrayPingNs != 0 && !j.Deleted)
 	if !isFailure(j.LastOutcome) || j.Deleted {
 		delete(f.streaks.of, j.Uid)
 	}

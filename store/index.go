@@ -29,6 +29,8 @@ func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 	keys := make([]indexKey, 0, 4)
 	keys = append(keys, indexKey{key: openKey(x.Uid, x.JobVersion, x.Id)})
 	switch {
+	case isExpected(x):
+		keys = append(keys, indexKey{key: expectedPrefix(x.Uid) + number(x.Id)})
 	case awaits(x):
 		keys = append(keys, indexKey{key: awaitPrefix(x.Uid, x.Date) + number(x.Id)})
 	case waits(x):
@@ -55,7 +57,7 @@ func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition)
 	if x.ReleasedNs != 0 {
 		since = setAt{x.ReleasedNs, x.ReleasedTerm}
 	}
-	if limit := int64(def.Job.Deadline); limit > 0 && x.Cancelling == "" && !standsBack(x) {
+	if limit := int64(def.Job.Deadline); limit > 0 && x.Cancelling == "" && !standsBack(x) && !isExpected(x) {
 		keys = append(keys, timerIndexKey(x, TimerDeadline, 0, since, limit))
 	}
 	if w := x.Watch; w != nil && !w.Slow {

@@ -51,6 +51,8 @@ var Knobs = orrery.Knobs{
 	{Name: "lose-booking", Component: "Store", Breaks: "a booking that cannot start at once is acknowledged but not stored"},
 	{Name: "book-early", Component: "Store", Breaks: "bookings start before their time"},
 	{Name: "book-without-room", Component: "Store", Breaks: "bookings become executions although their job has no room"},
+	{Name: "ping-claims-nothing", Component: "Store", Breaks: "a run elsewhere does not count for the due time that waits for it"},
+	{Name: "count-repeated-pings", Component: "Store", Breaks: "a ping that its client repeats counts as another run"},
 	{Name: "ignore-capacity", Component: "Store", Breaks: "attempts are assigned beyond the capacity of the cluster's resources"},
 	{Name: "apply-panics", Component: "Store", Breaks: "each command that runs a job whose name begins with faulty panics in the middle of its changes"},
 	{Name: "diverge", Component: "Store", Breaks: "fences depend on how many commands this server has applied since it started"},

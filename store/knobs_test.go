@@ -25,6 +25,8 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"lose-booking":           {"raise-version 6\n put a\n book a k at=1h", script},
 		"book-early":             {"raise-version 6\n put a\n book a k at=1h\n start a", script},
 		"book-without-room":      {"raise-version 6\n put a overlap=skip\n book a k\n book a l\n start a", script},
+		"ping-claims-nothing":    {"raise-version 6\n put a elsewhere next=10s\n fire a fires=10s\n ping a 0", script},
+		"count-repeated-pings":   {"raise-version 6\n put a elsewhere\n ping a 0\n ping a 0", script},
 		"ignore-capacity":        {"raise-version 6\n resource db 1\n put a uses=db:1\n run a\n run a\n assign 1 on=m1\n assign 2 on=m1", script},
 		"hold-after-pause":       {"raise-version 6\n put a next=10s\n blackout p\n move a due=10s next=10s held=p until=1h\n resume p\n walk", script},
 		"ignore-writes-paused":   {"raise-version 3\n pause writes\n put a", script},

@@ -87,7 +87,7 @@ const maxNoticeSlots = 100
 func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 	summary := &orrerypb.ExecutionRecord{
 		Id: x.Id, JobName: x.JobName, Cause: x.Cause, DueNs: x.DueNs, Date: x.Date, StartedNs: x.StartedNs, Outcome: x.Outcome, Reason: x.Reason,
-		SkippedToNs: x.SkippedToNs, Watch: x.Watch, WaitsFor: x.WaitsFor, Pause: x.Pause, Scope: x.Scope,
+		SkippedToNs: x.SkippedToNs, Watch: x.Watch, WaitsFor: x.WaitsFor, Pause: x.Pause, Scope: x.Scope, Elsewhere: x.Elsewhere,
 	}
 	if len(x.Slots) == 0 {
 		return summary

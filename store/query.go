@@ -124,7 +124,8 @@ func (q query) count(req *orrerypb.CountRequest) *orrerypb.Count {
 		Jobs: count(nameSpace), Disabled: uint64(q.s.jobIndex.disabled.Len()),
 		Running: count(assignedSpace), Held: count(queueSpace), Ready: count(readySpace) + count(linedSpace), Bookings: count(bookingSpace),
 	}
-	c.Retrying = count(openSpace) - c.Running - c.Held - c.Ready
+	c.Retrying = count(openSpace) - c.Running - c.Held - c.Ready - count(expectedSpace)
+	c.BothSides = q.onBothSides(req.NowNs)
 	c.Awaiting, c.Backfills = q.s.meta.Awaiting, q.s.meta.BackfillsWaiting
 	c.Held -= c.Awaiting + c.Backfills
 	c.Ends, c.Cut = q.s.ends.before(req.NowNs)

@@ -127,7 +127,7 @@ const (
 // edgeValues are the values of the index of edges. Released states only have the empty one.
 var edgeValues = [...]string{edgeNeeds: "", edgeWaits: "w", edgeAny: "nw"}
 
-// edgesOf returns the keys of a job in the index of edges.
+// edgesOf returns the keys of a job in the indices by which others find it: of edges, and of UUIDs.
 func edgesOf(def *Definition) (keys []indexKey) {
 	for _, need := range slices.Concat(def.Job.Needs, def.Job.WaitFor) {
 		var e edge
@@ -139,6 +139,9 @@ func edgesOf(def *Definition) (keys []indexKey) {
 			e |= edgeWaits
 		}
 		keys = append(keys, indexKey{edgeKey(need.Job, def.Record.Uid), edgeValues[e]})
+	}
+	if hash := def.Job.UUIDHash(); hash != "" {
+		keys = append(keys, indexKey{key: uuidPrefix(hash) + number(def.Record.Uid)})
 	}
 	return keys
 }
@@ -180,6 +183,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	R backfill/<id>                    BackfillRecord
 //	  name/<name>                      uid of the job that currently has the name
 //	  edge/<parent name>/<child uid>   jobs that run after one or wait for it, while they exist
+//	  uuid/<hash>/<uid>                the job elsewhere that has the UUID
 //	  uses/<secret>/<uid>              jobs that refer to a secret, set or not, while they exist
 //	  hash/<hash>                      id of the token or login with this hash
 //	  user/<ref>/<uid>                 jobs that name a calendar or a resource, or are held by a pause
@@ -201,6 +205,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  lined/<id>                       those of them that use resources; they are not in ready
 //	  wants/<resource>/<turn>          the same, for each resource: the amount
 //	  holds/<resource>/<id>            likewise, executions with a running attempt
+//	  expected/<uid>/<id>              executions that wait for a ping; they are not in ready
 //	  assigned/<id>                    executions with a running attempt
 //	  timer/<time>/<id>/<kind>/<slot>  timers of executions, and of jobs by uid: set, for, n
 //	  asked/<issued>/<request id>      requests by age
@@ -248,6 +253,8 @@ const (
 	assignedSpace = "assigned/"
 	timerSpace    = "timer/"
 	askedSpace    = "asked/"
+	expectedSpace = "expected/"
+	uuidSpace     = "uuid/"
 )
 
 // A job's waiting executions are in lanes.
@@ -366,6 +373,9 @@ func assignedKey(id uint64) string { return assignedSpace + number(id) }
 func timerKey(at int64, id uint64, kind TimerKind, slot uint32) string {
 	return timerSpace + instant(at) + "/" + number(id) + "/" + number(uint64(kind)) + "/" + number(uint64(slot))
 }
+
+func expectedPrefix(uid uint64) string { return expectedSpace + number(uid) + "/" }
+func uuidPrefix(hash string) string    { return uuidSpace + hash + "/" }
 
 func askedKey(issued int64, id string) string { return askedSpace + instant(issued) + "/" + id }
 

@@ -23,6 +23,8 @@ func (c *transaction) repair(command *orrerypb.Repair, request string) *orrerypb
 		return refuse(orrery.NotFound, "no execution %d; it never existed or is no longer kept", command.Execution)
 	case c.job(x.Uid).Deleted:
 		return refuse(orrery.NotFound, "the job %q of execution %d was deleted", x.JobName, x.Id)
+	case !command.Done && x.Outcome != uint32(orrery.OutcomeSucceeded) && c.job(x.Uid).def.Job.Elsewhere():
+		return refuseElsewhere(c.job(x.Uid))
 	case !x.closed():
 		return refuse(orrery.Conflict, "execution %d has not ended; wait for it, or cancel it first", x.Id)
 	case x.SkippedToNs != 0:

@@ -310,6 +310,21 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		return &orrerypb.Command{Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{
 			Uid: s.uid(o.rest[0]), Version: s.version(o.rest[0]), Bookings: uint32(o.number("limit", 1000)),
 		}}}}}
+	case "ping": // a job, and start, log or an exit code; with the options of "fire" if it decides a due time
+		p := &orrerypb.PingRequest{Name: o.rest[0], RunId: o.text("rid", ""), Output: []byte(o.text("output", "")), From: "10.0.0.5"}
+		switch o.rest[1] {
+		case "start":
+			p.Signal = &orrerypb.PingRequest_Start{Start: true}
+		case "log":
+			p.Signal = &orrerypb.PingRequest_Log{Log: true}
+		default:
+			p.Signal = &orrerypb.PingRequest_ExitCode{ExitCode: uint32(parseUint(o.rest[1]))}
+		}
+		ping := &orrerypb.Ping{Request: p, Base: s.base(o)}
+		if o.has("fires") {
+			ping.Decision = s.decisionOf(o.rest[0], o)
+		}
+		return &orrerypb.Command{Body: &orrerypb.Command_Ping{Ping: ping}}
 	case "unbook":
 		return &orrerypb.Command{Body: &orrerypb.Command_CancelBooking{CancelBooking: &orrerypb.CancelBooking{Job: o.rest[0], Key: o.rest[1]}}}
 	case "drop": // a kind and a name
@@ -423,6 +438,9 @@ func jobOf(name string, o options) *orrerypb.Job {
 	}
 	for _, pattern := range splitList(o.text("files", "")) {
 		j.Triggers = append(j.Triggers, orrery.Trigger{Kind: orrery.TriggerFile, Options: map[string]string{"file": pattern}})
+	}
+	if o.flag("elsewhere") {
+		j.Executor, j.ExecutorConfig = orrery.ExecutorElsewhere, map[string]string{"uuid": o.text("uuid", "")}
 	}
 	if o.flag("as-dkron") {
 		j.Compat = orrery.CompatDkron

@@ -82,6 +82,7 @@ const (
 	versionValues        = 6 // parameters, results, repairs, pause_after
 	versionNoticeSlots   = 6 // notifications contain the outcome of each slot
 	versionScopes        = 6 // scopes can be defined, and their rights are checked; tokens and logins
+	versionPings         = 6 // jobs elsewhere
 )
 
 // TooOld is the value with which Apply panics if the cluster was raised to a version that this
@@ -138,6 +139,8 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 		return versionDates
 	case *orrerypb.Command_Repair:
 		return versionValues
+	case *orrerypb.Command_Ping:
+		return versionPings
 	case *orrerypb.Command_SetClock:
 		return versionSetClock
 	case *orrerypb.Command_SetClusterConfig:
@@ -147,6 +150,9 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 	case *orrerypb.Command_PutJob:
 		if body.PutJob.GetJob().GetCompat() != 0 {
 			return versionCompat
+		}
+		if body.PutJob.GetJob().GetExecutor() == orrery.ExecutorElsewhere {
+			return versionPings
 		}
 		if usesDates(body.PutJob.GetJob()) {
 			return versionDates

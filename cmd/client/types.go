@@ -165,7 +165,7 @@ type Execution struct {
 	Group           int64             `json:"group,omitzero"`   // number of the execution
 	Attempt         int               `json:"attempt,omitzero"` // latest attempt, from 1; 0 if there is none
 	OutputTruncated bool              `json:"output_truncated,omitzero"`
-	Cause           string            `json:"cause,omitzero"`  // (scheduled, catch_up, manual, chain, backfill, boot, booking, repair)
+	Cause           string            `json:"cause,omitzero"`  // (scheduled, catch_up, manual, chain, backfill, boot, booking, repair, ping)
 	State           string            `json:"state,omitzero"`  // (queued, running, backoff, cancelling, succeeded, failed, lost, cancelled, skipped)
 	Reason          string            `json:"reason,omitzero"` // why it ended or did not run
 	CreatedAt       time.Time         `json:"created_at,omitzero"`

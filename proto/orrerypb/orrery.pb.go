@@ -2140,6 +2140,7 @@ type Command struct {
 	//	*Command_CancelBooking
 	//	*Command_Repair
 	//	*Command_WriteToken
+	//	*Command_Ping
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2487,6 +2488,15 @@ func (x *Command) GetWriteToken() *WriteToken {
 	return nil
 }
 
+func (x *Command) GetPing() *Ping {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Ping); ok {
+			return x.Ping
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2611,6 +2621,10 @@ type Command_WriteToken struct {
 	WriteToken *WriteToken `protobuf:"bytes,50,opt,name=write_token,json=writeToken,proto3,oneof"`
 }
 
+type Command_Ping struct {
+	Ping *Ping `protobuf:"bytes,60,opt,name=ping,proto3,oneof"`
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -2670,6 +2684,8 @@ func (*Command_CancelBooking) isCommand_Body() {}
 func (*Command_Repair) isCommand_Body() {}
 
 func (*Command_WriteToken) isCommand_Body() {}
+
+func (*Command_Ping) isCommand_Body() {}
 
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
@@ -4081,6 +4097,75 @@ func (x *Book) GetPaused() bool {
 	return false
 }
 
+// Ping records what a run elsewhere reports.
+type Ping struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Request       *PingRequest           `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
+	Base          *JobBase               `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
+	Decision      *Decision              `protobuf:"bytes,3,opt,name=decision,proto3" json:"decision,omitempty"` // of the due time that the run may be for, if that is not decided yet
+	Date          int32                  `protobuf:"varint,4,opt,name=date,proto3" json:"date,omitempty"`        // of a run without a due time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Ping) Reset() {
+	*x = Ping{}
+	mi := &file_orrery_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Ping) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Ping) ProtoMessage() {}
+
+func (x *Ping) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Ping.ProtoReflect.Descriptor instead.
+func (*Ping) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *Ping) GetRequest() *PingRequest {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *Ping) GetBase() *JobBase {
+	if x != nil {
+		return x.Base
+	}
+	return nil
+}
+
+func (x *Ping) GetDecision() *Decision {
+	if x != nil {
+		return x.Decision
+	}
+	return nil
+}
+
+func (x *Ping) GetDate() int32 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
 // CancelBooking removes a booking that waits.
 type CancelBooking struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4092,7 +4177,7 @@ type CancelBooking struct {
 
 func (x *CancelBooking) Reset() {
 	*x = CancelBooking{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4104,7 +4189,7 @@ func (x *CancelBooking) String() string {
 func (*CancelBooking) ProtoMessage() {}
 
 func (x *CancelBooking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4117,7 +4202,7 @@ func (x *CancelBooking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBooking.ProtoReflect.Descriptor instead.
 func (*CancelBooking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CancelBooking) GetJob() string {
@@ -4146,7 +4231,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4158,7 +4243,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4171,7 +4256,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -4199,7 +4284,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4211,7 +4296,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4224,7 +4309,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -4245,7 +4330,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4257,7 +4342,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4270,7 +4355,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -4305,7 +4390,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4317,7 +4402,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4330,7 +4415,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -4363,7 +4448,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4375,7 +4460,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4388,7 +4473,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -4408,7 +4493,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4420,7 +4505,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4433,7 +4518,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -4459,7 +4544,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4471,7 +4556,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4484,7 +4569,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -4505,7 +4590,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4517,7 +4602,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4530,7 +4615,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -4565,7 +4650,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4577,7 +4662,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4590,7 +4675,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -4626,7 +4711,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4638,7 +4723,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4651,7 +4736,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -4734,7 +4819,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4746,7 +4831,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4759,7 +4844,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -4786,7 +4871,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4798,7 +4883,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4811,7 +4896,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -4830,7 +4915,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4842,7 +4927,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4855,7 +4940,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -4876,7 +4961,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4888,7 +4973,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4901,7 +4986,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -4934,7 +5019,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4946,7 +5031,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4959,7 +5044,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -4980,7 +5065,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4992,7 +5077,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5005,7 +5090,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -5028,7 +5113,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5040,7 +5125,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5053,7 +5138,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PutSecret) GetName() string {
@@ -5094,7 +5179,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5106,7 +5191,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5119,7 +5204,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -5152,7 +5237,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5164,7 +5249,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5177,7 +5262,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -5263,7 +5348,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5275,7 +5360,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5288,7 +5373,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Note) GetAction() string {
@@ -5327,7 +5412,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5339,7 +5424,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5352,7 +5437,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -5405,7 +5490,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5417,7 +5502,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5430,7 +5515,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -5488,7 +5573,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5500,7 +5585,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5513,7 +5598,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -5540,7 +5625,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5552,7 +5637,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5565,7 +5650,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -5597,7 +5682,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5609,7 +5694,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5622,7 +5707,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Answer) GetCode() string {
@@ -5751,7 +5836,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5763,7 +5848,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5776,7 +5861,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -5987,7 +6072,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5999,7 +6084,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6012,7 +6097,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -6139,13 +6224,16 @@ type JobState struct {
 	BookedWakeNs     int64                  `protobuf:"varint,56,opt,name=booked_wake_ns,json=bookedWakeNs,proto3" json:"booked_wake_ns,omitempty"` // when that can start or be skipped; 0: not until something changes
 	SpentNs          int64                  `protobuf:"varint,57,opt,name=spent_ns,json=spentNs,proto3" json:"spent_ns,omitempty"`                  // since when the oldest done booking has been done; 1: the job is deleted and has bookings
 	Scope            string                 `protobuf:"bytes,60,opt,name=scope,proto3" json:"scope,omitempty"`                                      // of its current version
+	PingNs           int64                  `protobuf:"varint,61,opt,name=ping_ns,json=pingNs,proto3" json:"ping_ns,omitempty"`                     // version 6, as are the following: of the latest ping that was not a repetition
+	PingDigest       uint64                 `protobuf:"varint,62,opt,name=ping_digest,json=pingDigest,proto3" json:"ping_digest,omitempty"`         // of that ping
+	StrayPingNs      int64                  `protobuf:"varint,63,opt,name=stray_ping_ns,json=strayPingNs,proto3" json:"stray_ping_ns,omitempty"`    // of the latest one that reported a new run although members run the job
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6157,7 +6245,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6170,7 +6258,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -6530,6 +6618,27 @@ func (x *JobState) GetScope() string {
 	return ""
 }
 
+func (x *JobState) GetPingNs() int64 {
+	if x != nil {
+		return x.PingNs
+	}
+	return 0
+}
+
+func (x *JobState) GetPingDigest() uint64 {
+	if x != nil {
+		return x.PingDigest
+	}
+	return 0
+}
+
+func (x *JobState) GetStrayPingNs() int64 {
+	if x != nil {
+		return x.StrayPingNs
+	}
+	return 0
+}
+
 // FinishCheck is the promise that a job's finish_by makes next, and when to check it. Version 6.
 type FinishCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6545,7 +6654,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6557,7 +6666,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6570,7 +6679,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -6633,7 +6742,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6645,7 +6754,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6658,7 +6767,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Forecast) GetJob() string {
@@ -6737,7 +6846,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6749,7 +6858,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6762,7 +6871,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -6818,7 +6927,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6830,7 +6939,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6843,7 +6952,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -6926,7 +7035,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6938,7 +7047,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6951,7 +7060,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -7021,7 +7130,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7033,7 +7142,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7046,7 +7155,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -7115,13 +7224,15 @@ type ExecutionRecord struct {
 	Marked        bool                   `protobuf:"varint,54,opt,name=marked,proto3" json:"marked,omitempty"`                                                                            // a repair that was marked as done, and did not run
 	Results       map[string]string      `protobuf:"bytes,55,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with marked
 	Scope         string                 `protobuf:"bytes,60,opt,name=scope,proto3" json:"scope,omitempty"`                                                                               // of its job when it fired
+	Elsewhere     bool                   `protobuf:"varint,61,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`                                                                      // pings start and end it, not a member
+	RunId         string                 `protobuf:"bytes,62,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`                                                                  // of these pings
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7133,7 +7244,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7146,7 +7257,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -7499,6 +7610,20 @@ func (x *ExecutionRecord) GetScope() string {
 	return ""
 }
 
+func (x *ExecutionRecord) GetElsewhere() bool {
+	if x != nil {
+		return x.Elsewhere
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetRunId() string {
+	if x != nil {
+		return x.RunId
+	}
+	return ""
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7513,7 +7638,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7525,7 +7650,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7538,7 +7663,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -7592,7 +7717,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7604,7 +7729,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7617,7 +7742,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Parent) GetJob() string {
@@ -7687,7 +7812,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7699,7 +7824,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7712,7 +7837,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -7802,7 +7927,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7814,7 +7939,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7827,7 +7952,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -7909,7 +8034,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7921,7 +8046,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7934,7 +8059,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -8003,7 +8128,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8015,7 +8140,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8028,7 +8153,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -8093,7 +8218,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8105,7 +8230,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8118,7 +8243,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -8182,7 +8307,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8194,7 +8319,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8207,7 +8332,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -8327,7 +8452,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8339,7 +8464,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8352,7 +8477,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -8391,7 +8516,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8403,7 +8528,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8416,7 +8541,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -8481,7 +8606,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8493,7 +8618,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8506,7 +8631,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -8606,7 +8731,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8618,7 +8743,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8631,7 +8756,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Booking) GetKey() string {
@@ -8725,7 +8850,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8737,7 +8862,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8750,7 +8875,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -8801,7 +8926,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8813,7 +8938,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8826,7 +8951,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -8877,7 +9002,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8889,7 +9014,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8902,7 +9027,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -8989,7 +9114,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9001,7 +9126,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9014,7 +9139,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -9050,7 +9175,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9062,7 +9187,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9075,7 +9200,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -9102,7 +9227,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9114,7 +9239,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9127,7 +9252,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -9184,7 +9309,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9196,7 +9321,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9209,7 +9334,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -9438,7 +9563,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9450,7 +9575,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9463,7 +9588,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -9547,7 +9672,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9559,7 +9684,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9572,7 +9697,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -9734,7 +9859,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9746,7 +9871,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9759,7 +9884,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -9797,7 +9922,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9809,7 +9934,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9822,7 +9947,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -9907,7 +10032,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9919,7 +10044,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9932,7 +10057,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -9965,7 +10090,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9977,7 +10102,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9990,7 +10115,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -10053,7 +10178,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10065,7 +10190,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10078,7 +10203,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -10107,7 +10232,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10119,7 +10244,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10132,7 +10257,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -10160,7 +10285,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10172,7 +10297,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10185,7 +10310,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -10236,7 +10361,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10248,7 +10373,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10261,7 +10386,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -10431,7 +10556,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10443,7 +10568,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10456,7 +10581,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -10502,7 +10627,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10514,7 +10639,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10527,7 +10652,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -10578,7 +10703,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10590,7 +10715,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10603,7 +10728,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -10647,7 +10772,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10659,7 +10784,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10672,7 +10797,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -10709,7 +10834,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10721,7 +10846,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10734,7 +10859,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -10775,7 +10900,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10787,7 +10912,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10800,7 +10925,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -10827,7 +10952,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10839,7 +10964,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10852,7 +10977,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -10908,7 +11033,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10920,7 +11045,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10933,7 +11058,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -11007,6 +11132,7 @@ type Request struct {
 	//	*Request_WriteToken
 	//	*Request_ListTokens
 	//	*Request_Identify
+	//	*Request_Ping
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11014,7 +11140,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11026,7 +11152,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11039,7 +11165,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Request) GetRequestId() string {
@@ -11446,6 +11572,15 @@ func (x *Request) GetIdentify() *IdentifyRequest {
 	return nil
 }
 
+func (x *Request) GetPing() *PingRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Ping); ok {
+			return x.Ping
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -11616,6 +11751,10 @@ type Request_Identify struct {
 	Identify *IdentifyRequest `protobuf:"bytes,53,opt,name=identify,proto3,oneof"`
 }
 
+type Request_Ping struct {
+	Ping *PingRequest `protobuf:"bytes,60,opt,name=ping,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -11698,6 +11837,8 @@ func (*Request_ListTokens) isRequest_Body() {}
 
 func (*Request_Identify) isRequest_Body() {}
 
+func (*Request_Ping) isRequest_Body() {}
+
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11709,7 +11850,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11721,7 +11862,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11734,7 +11875,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -11763,7 +11904,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11775,7 +11916,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11788,7 +11929,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -11817,7 +11958,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11829,7 +11970,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11842,7 +11983,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -11878,7 +12019,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11890,7 +12031,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11903,7 +12044,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -11932,7 +12073,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11944,7 +12085,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11957,7 +12098,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -11998,7 +12139,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12010,7 +12151,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12023,7 +12164,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *JobRequest) GetName() string {
@@ -12054,7 +12195,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12066,7 +12207,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12079,7 +12220,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -12121,7 +12262,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12133,7 +12274,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12146,7 +12287,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RunRequest) GetName() string {
@@ -12179,7 +12320,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12191,7 +12332,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12204,7 +12345,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -12225,7 +12366,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12237,7 +12378,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12250,7 +12391,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -12289,7 +12430,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12301,7 +12442,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12314,7 +12455,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -12371,7 +12512,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12383,7 +12524,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12396,7 +12537,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -12433,7 +12574,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12445,7 +12586,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12458,7 +12599,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -12491,7 +12632,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12503,7 +12644,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12516,7 +12657,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -12537,7 +12678,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12549,7 +12690,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12562,7 +12703,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -12590,7 +12731,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12602,7 +12743,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12615,7 +12756,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -12648,7 +12789,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12660,7 +12801,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12673,7 +12814,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -12694,7 +12835,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12706,7 +12847,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12719,7 +12860,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -12762,7 +12903,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12774,7 +12915,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12787,7 +12928,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -12922,7 +13063,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12934,7 +13075,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12947,7 +13088,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -12982,7 +13123,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12994,7 +13135,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13007,7 +13148,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -13036,7 +13177,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13048,7 +13189,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13061,7 +13202,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -13110,7 +13251,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13122,7 +13263,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13135,7 +13276,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -13268,7 +13409,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13280,7 +13421,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13293,7 +13434,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -13331,7 +13472,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13343,7 +13484,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13356,7 +13497,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -13412,7 +13553,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13424,7 +13565,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13437,7 +13578,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *BookRequest) GetName() string {
@@ -13503,6 +13644,153 @@ func (x *BookRequest) GetNeedsRoom() bool {
 	return false
 }
 
+// PingRequest reports on a run of a job elsewhere.
+type PingRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	UuidHash string                 `protobuf:"bytes,2,opt,name=uuid_hash,json=uuidHash,proto3" json:"uuid_hash,omitempty"` // instead of the name; see orrery.HashUUID
+	// Types that are valid to be assigned to Signal:
+	//
+	//	*PingRequest_Start
+	//	*PingRequest_Log
+	//	*PingRequest_ExitCode
+	Signal        isPingRequest_Signal `protobuf_oneof:"signal"`
+	RunId         string               `protobuf:"bytes,6,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"` // pairs the pings of one run; "": none
+	Output        []byte               `protobuf:"bytes,7,opt,name=output,proto3" json:"output,omitempty"`
+	Truncated     bool                 `protobuf:"varint,8,opt,name=truncated,proto3" json:"truncated,omitempty"` // the output is the end of a longer one
+	From          string               `protobuf:"bytes,9,opt,name=from,proto3" json:"from,omitempty"`            // the sender's address, without the port
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PingRequest) Reset() {
+	*x = PingRequest{}
+	mi := &file_orrery_proto_msgTypes[144]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PingRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PingRequest) ProtoMessage() {}
+
+func (x *PingRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[144]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
+func (*PingRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{144}
+}
+
+func (x *PingRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *PingRequest) GetUuidHash() string {
+	if x != nil {
+		return x.UuidHash
+	}
+	return ""
+}
+
+func (x *PingRequest) GetSignal() isPingRequest_Signal {
+	if x != nil {
+		return x.Signal
+	}
+	return nil
+}
+
+func (x *PingRequest) GetStart() bool {
+	if x != nil {
+		if x, ok := x.Signal.(*PingRequest_Start); ok {
+			return x.Start
+		}
+	}
+	return false
+}
+
+func (x *PingRequest) GetLog() bool {
+	if x != nil {
+		if x, ok := x.Signal.(*PingRequest_Log); ok {
+			return x.Log
+		}
+	}
+	return false
+}
+
+func (x *PingRequest) GetExitCode() uint32 {
+	if x != nil {
+		if x, ok := x.Signal.(*PingRequest_ExitCode); ok {
+			return x.ExitCode
+		}
+	}
+	return 0
+}
+
+func (x *PingRequest) GetRunId() string {
+	if x != nil {
+		return x.RunId
+	}
+	return ""
+}
+
+func (x *PingRequest) GetOutput() []byte {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *PingRequest) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
+}
+
+func (x *PingRequest) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+type isPingRequest_Signal interface {
+	isPingRequest_Signal()
+}
+
+type PingRequest_Start struct {
+	Start bool `protobuf:"varint,3,opt,name=start,proto3,oneof"`
+}
+
+type PingRequest_Log struct {
+	Log bool `protobuf:"varint,4,opt,name=log,proto3,oneof"` // only output
+}
+
+type PingRequest_ExitCode struct {
+	ExitCode uint32 `protobuf:"varint,5,opt,name=exit_code,json=exitCode,proto3,oneof"` // the run has ended
+}
+
+func (*PingRequest_Start) isPingRequest_Signal() {}
+
+func (*PingRequest_Log) isPingRequest_Signal() {}
+
+func (*PingRequest_ExitCode) isPingRequest_Signal() {}
+
 // ListBookingsRequest asks for the waiting bookings of a job, by time and key.
 type ListBookingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13519,7 +13807,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13531,7 +13819,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13544,7 +13832,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -13608,7 +13896,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13620,7 +13908,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13633,7 +13921,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -13674,7 +13962,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13686,7 +13974,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13699,7 +13987,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -13768,7 +14056,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13780,7 +14068,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13793,7 +14081,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -13846,7 +14134,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13858,7 +14146,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13871,7 +14159,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -14084,7 +14372,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14096,7 +14384,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14109,7 +14397,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -14159,7 +14447,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14171,7 +14459,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14184,7 +14472,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -14223,7 +14511,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14235,7 +14523,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14248,7 +14536,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Run) GetId() uint64 {
@@ -14296,25 +14584,26 @@ func (x *Run) GetClosedNs() int64 {
 type Count struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Jobs          uint64                 `protobuf:"varint,1,opt,name=jobs,proto3" json:"jobs,omitempty"`
-	Disabled      uint64                 `protobuf:"varint,2,opt,name=disabled,proto3" json:"disabled,omitempty"`                   // of them
-	Running       uint64                 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`                     // executions with a running attempt
-	Retrying      uint64                 `protobuf:"varint,4,opt,name=retrying,proto3" json:"retrying,omitempty"`                   // between two attempts
-	Held          uint64                 `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`                           // that wait for others of their job
-	Ready         uint64                 `protobuf:"varint,6,opt,name=ready,proto3" json:"ready,omitempty"`                         // that wait for members
-	Ends          []uint64               `protobuf:"varint,7,rep,packed,name=ends,proto3" json:"ends,omitempty"`                    // in the hour, by outcome
-	Cut           bool                   `protobuf:"varint,8,opt,name=cut,proto3" json:"cut,omitempty"`                             // ends from before the last snapshot restore are only those in the histories
-	ReadyJobs     []*ReadyJob            `protobuf:"bytes,9,rep,name=ready_jobs,json=readyJobs,proto3" json:"ready_jobs,omitempty"` // those whose executions wait longest for members
-	Failures      []uint64               `protobuf:"varint,10,rep,packed,name=failures,proto3" json:"failures,omitempty"`           // ends in the hour that failed or were lost, by minute, the current one first
-	Awaiting      uint64                 `protobuf:"varint,11,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                  // that wait for other jobs
-	Backfills     uint64                 `protobuf:"varint,12,opt,name=backfills,proto3" json:"backfills,omitempty"`                // that wait for their turn in a backfill
-	Bookings      uint64                 `protobuf:"varint,20,opt,name=bookings,proto3" json:"bookings,omitempty"`                  // waiting, running or done
+	Disabled      uint64                 `protobuf:"varint,2,opt,name=disabled,proto3" json:"disabled,omitempty"`                    // of them
+	Running       uint64                 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`                      // executions with a running attempt
+	Retrying      uint64                 `protobuf:"varint,4,opt,name=retrying,proto3" json:"retrying,omitempty"`                    // between two attempts
+	Held          uint64                 `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`                            // that wait for others of their job
+	Ready         uint64                 `protobuf:"varint,6,opt,name=ready,proto3" json:"ready,omitempty"`                          // that wait for members
+	Ends          []uint64               `protobuf:"varint,7,rep,packed,name=ends,proto3" json:"ends,omitempty"`                     // in the hour, by outcome
+	Cut           bool                   `protobuf:"varint,8,opt,name=cut,proto3" json:"cut,omitempty"`                              // ends from before the last snapshot restore are only those in the histories
+	ReadyJobs     []*ReadyJob            `protobuf:"bytes,9,rep,name=ready_jobs,json=readyJobs,proto3" json:"ready_jobs,omitempty"`  // those whose executions wait longest for members
+	Failures      []uint64               `protobuf:"varint,10,rep,packed,name=failures,proto3" json:"failures,omitempty"`            // ends in the hour that failed or were lost, by minute, the current one first
+	Awaiting      uint64                 `protobuf:"varint,11,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                   // that wait for other jobs
+	Backfills     uint64                 `protobuf:"varint,12,opt,name=backfills,proto3" json:"backfills,omitempty"`                 // that wait for their turn in a backfill
+	Bookings      uint64                 `protobuf:"varint,20,opt,name=bookings,proto3" json:"bookings,omitempty"`                   // waiting, running or done
+	BothSides     []string               `protobuf:"bytes,60,rep,name=both_sides,json=bothSides,proto3" json:"both_sides,omitempty"` // jobs that members run, and that were pinged within a day; the first hundred
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14326,7 +14615,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14339,7 +14628,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -14433,6 +14722,13 @@ func (x *Count) GetBookings() uint64 {
 	return 0
 }
 
+func (x *Count) GetBothSides() []string {
+	if x != nil {
+		return x.BothSides
+	}
+	return nil
+}
+
 // ReadyJob is a job with executions that wait for members.
 type ReadyJob struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14444,7 +14740,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14456,7 +14752,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14469,7 +14765,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -14503,7 +14799,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14515,7 +14811,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14528,7 +14824,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *SecretView) GetName() string {
@@ -14605,7 +14901,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14617,7 +14913,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14630,7 +14926,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -14708,7 +15004,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14720,7 +15016,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14733,7 +15029,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -14778,7 +15074,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14790,7 +15086,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14803,7 +15099,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -14854,7 +15150,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14866,7 +15162,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14879,7 +15175,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -14922,7 +15218,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14934,7 +15230,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14947,7 +15243,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -15218,7 +15514,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xe0\r\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x87\x0e\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -15263,7 +15559,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0ecancel_booking\x18) \x01(\v2\x18.orrery.v1.CancelBookingH\x00R\rcancelBooking\x12+\n" +
 	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repair\x128\n" +
 	"\vwrite_token\x182 \x01(\v2\x15.orrery.v1.WriteTokenH\x00R\n" +
-	"writeTokenB\x06\n" +
+	"writeToken\x12%\n" +
+	"\x04ping\x18< \x01(\v2\x0f.orrery.v1.PingH\x00R\x04pingB\x06\n" +
 	"\x04body\"\xb0\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -15368,7 +15665,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\arequest\x18\x01 \x01(\v2\x16.orrery.v1.BookRequestR\arequest\x12&\n" +
 	"\x04base\x18\x02 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12\x12\n" +
 	"\x04date\x18\x03 \x01(\x05R\x04date\x12\x16\n" +
-	"\x06paused\x18\x04 \x01(\bR\x06paused\"3\n" +
+	"\x06paused\x18\x04 \x01(\bR\x06paused\"\xa5\x01\n" +
+	"\x04Ping\x120\n" +
+	"\arequest\x18\x01 \x01(\v2\x16.orrery.v1.PingRequestR\arequest\x12&\n" +
+	"\x04base\x18\x02 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12/\n" +
+	"\bdecision\x18\x03 \x01(\v2\x13.orrery.v1.DecisionR\bdecision\x12\x12\n" +
+	"\x04date\x18\x04 \x01(\x05R\x04date\"3\n" +
 	"\rCancelBooking\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\"9\n" +
@@ -15528,7 +15830,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05admin\x18\b \x01(\bR\x05admin\x12)\n" +
 	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12*\n" +
 	"\x11triggers_since_ns\x18\n" +
-	" \x03(\x03R\x0ftriggersSinceNs\"\xb4\f\n" +
+	" \x03(\x03R\x0ftriggersSinceNs\"\x92\r\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -15586,7 +15888,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\tbooked_ns\x187 \x01(\x03R\bbookedNs\x12$\n" +
 	"\x0ebooked_wake_ns\x188 \x01(\x03R\fbookedWakeNs\x12\x19\n" +
 	"\bspent_ns\x189 \x01(\x03R\aspentNs\x12\x14\n" +
-	"\x05scope\x18< \x01(\tR\x05scope\"\x8d\x01\n" +
+	"\x05scope\x18< \x01(\tR\x05scope\x12\x17\n" +
+	"\aping_ns\x18= \x01(\x03R\x06pingNs\x12\x1f\n" +
+	"\vping_digest\x18> \x01(\x04R\n" +
+	"pingDigest\x12\"\n" +
+	"\rstray_ping_ns\x18? \x01(\x03R\vstrayPingNs\"\x8d\x01\n" +
 	"\vFinishCheck\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12\x19\n" +
@@ -15635,7 +15941,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04ends\x18\b \x03(\rR\x04ends\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\x83\r\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xb8\r\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -15695,7 +16001,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\acarried\x185 \x03(\v2'.orrery.v1.ExecutionRecord.CarriedEntryR\acarried\x12\x16\n" +
 	"\x06marked\x186 \x01(\bR\x06marked\x12A\n" +
 	"\aresults\x187 \x03(\v2'.orrery.v1.ExecutionRecord.ResultsEntryR\aresults\x12\x14\n" +
-	"\x05scope\x18< \x01(\tR\x05scope\x1aM\n" +
+	"\x05scope\x18< \x01(\tR\x05scope\x12\x1c\n" +
+	"\telsewhere\x18= \x01(\bR\telsewhere\x12\x15\n" +
+	"\x06run_id\x18> \x01(\tR\x05runId\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -16050,7 +16358,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xef\x13\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x9d\x14\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -16107,7 +16415,8 @@ const file_orrery_proto_rawDesc = "" +
 	"writeToken\x12?\n" +
 	"\vlist_tokens\x184 \x01(\v2\x1c.orrery.v1.ListTokensRequestH\x00R\n" +
 	"listTokens\x128\n" +
-	"\bidentify\x185 \x01(\v2\x1a.orrery.v1.IdentifyRequestH\x00R\bidentifyB\x06\n" +
+	"\bidentify\x185 \x01(\v2\x1a.orrery.v1.IdentifyRequestH\x00R\bidentify\x12,\n" +
+	"\x04ping\x18< \x01(\v2\x16.orrery.v1.PingRequestH\x00R\x04pingB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -16284,7 +16593,18 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06member\x18\a \x01(\tR\x06member\x12\x1c\n" +
 	"\tunchecked\x18\b \x01(\bR\tunchecked\x12\x1d\n" +
 	"\n" +
-	"needs_room\x18\t \x01(\bR\tneedsRoom\"\xbb\x01\n" +
+	"needs_room\x18\t \x01(\bR\tneedsRoom\"\xf4\x01\n" +
+	"\vPingRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
+	"\tuuid_hash\x18\x02 \x01(\tR\buuidHash\x12\x16\n" +
+	"\x05start\x18\x03 \x01(\bH\x00R\x05start\x12\x12\n" +
+	"\x03log\x18\x04 \x01(\bH\x00R\x03log\x12\x1d\n" +
+	"\texit_code\x18\x05 \x01(\rH\x00R\bexitCode\x12\x15\n" +
+	"\x06run_id\x18\x06 \x01(\tR\x05runId\x12\x16\n" +
+	"\x06output\x18\a \x01(\fR\x06output\x12\x1c\n" +
+	"\ttruncated\x18\b \x01(\bR\ttruncated\x12\x12\n" +
+	"\x04from\x18\t \x01(\tR\x04fromB\b\n" +
+	"\x06signal\"\xbb\x01\n" +
 	"\x13ListBookingsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -16366,7 +16686,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
 	"started_ns\x18\x05 \x01(\x03R\tstartedNs\x12\x1b\n" +
-	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\"\xe3\x02\n" +
+	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\"\x82\x03\n" +
 	"\x05Count\x12\x12\n" +
 	"\x04jobs\x18\x01 \x01(\x04R\x04jobs\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\x04R\bdisabled\x12\x18\n" +
@@ -16382,7 +16702,9 @@ const file_orrery_proto_rawDesc = "" +
 	" \x03(\x04R\bfailures\x12\x1a\n" +
 	"\bawaiting\x18\v \x01(\x04R\bawaiting\x12\x1c\n" +
 	"\tbackfills\x18\f \x01(\x04R\tbackfills\x12\x1a\n" +
-	"\bbookings\x18\x14 \x01(\x04R\bbookings\"4\n" +
+	"\bbookings\x18\x14 \x01(\x04R\bbookings\x12\x1d\n" +
+	"\n" +
+	"both_sides\x18< \x03(\tR\tbothSides\"4\n" +
 	"\bReadyJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"\xce\x01\n" +
@@ -16440,7 +16762,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 188)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 190)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Param)(nil),                 // 1: orrery.v1.Param
@@ -16485,181 +16807,183 @@ var file_orrery_proto_goTypes = []any{
 	(*Repair)(nil),                // 40: orrery.v1.Repair
 	(*CheckFinish)(nil),           // 41: orrery.v1.CheckFinish
 	(*Book)(nil),                  // 42: orrery.v1.Book
-	(*CancelBooking)(nil),         // 43: orrery.v1.CancelBooking
-	(*OutboxKey)(nil),             // 44: orrery.v1.OutboxKey
-	(*Assign)(nil),                // 45: orrery.v1.Assign
-	(*AssignItem)(nil),            // 46: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),        // 47: orrery.v1.SlotAssignment
-	(*Finish)(nil),                // 48: orrery.v1.Finish
-	(*FinishItem)(nil),            // 49: orrery.v1.FinishItem
-	(*Lost)(nil),                  // 50: orrery.v1.Lost
-	(*LostItem)(nil),              // 51: orrery.v1.LostItem
-	(*Cancel)(nil),                // 52: orrery.v1.Cancel
-	(*Forget)(nil),                // 53: orrery.v1.Forget
-	(*ExpiredJob)(nil),            // 54: orrery.v1.ExpiredJob
-	(*Slow)(nil),                  // 55: orrery.v1.Slow
-	(*SetClusterConfig)(nil),      // 56: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),             // 57: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),          // 58: orrery.v1.RaiseVersion
-	(*ClearHistory)(nil),          // 59: orrery.v1.ClearHistory
-	(*PutSecret)(nil),             // 60: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),          // 61: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),            // 62: orrery.v1.WriteToken
-	(*Note)(nil),                  // 63: orrery.v1.Note
-	(*MoveDue)(nil),               // 64: orrery.v1.MoveDue
-	(*MovedDue)(nil),              // 65: orrery.v1.MovedDue
-	(*SetClock)(nil),              // 66: orrery.v1.SetClock
-	(*Drained)(nil),               // 67: orrery.v1.Drained
-	(*Answer)(nil),                // 68: orrery.v1.Answer
-	(*StateMeta)(nil),             // 69: orrery.v1.StateMeta
-	(*JobRecord)(nil),             // 70: orrery.v1.JobRecord
-	(*JobState)(nil),              // 71: orrery.v1.JobState
-	(*FinishCheck)(nil),           // 72: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 73: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 74: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 75: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 76: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 77: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 78: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 79: orrery.v1.Watch
-	(*Parent)(nil),                // 80: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 81: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 82: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 83: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 84: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 85: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 86: orrery.v1.Notification
-	(*DayCount)(nil),              // 87: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 88: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),           // 89: orrery.v1.TokenRecord
-	(*Booking)(nil),               // 90: orrery.v1.Booking
-	(*NamedRecord)(nil),           // 91: orrery.v1.NamedRecord
-	(*Catalog)(nil),               // 92: orrery.v1.Catalog
-	(*AuditRecord)(nil),           // 93: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 94: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 95: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 96: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 97: orrery.v1.Event
-	(*Envelope)(nil),              // 98: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 99: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 100: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 101: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),               // 102: orrery.v1.Watches
-	(*WatchedTrigger)(nil),        // 103: orrery.v1.WatchedTrigger
-	(*NotLeader)(nil),             // 104: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 105: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 106: orrery.v1.AskLeader
-	(*RunAttempt)(nil),            // 107: orrery.v1.RunAttempt
-	(*AttemptStarted)(nil),        // 108: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 109: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 110: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 111: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 112: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 113: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 114: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 115: orrery.v1.ClientReply
-	(*Request)(nil),               // 116: orrery.v1.Request
-	(*ListTokensRequest)(nil),     // 117: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),       // 118: orrery.v1.IdentifyRequest
-	(*WriteJobsRequest)(nil),      // 119: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 120: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 121: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 122: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 123: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 124: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 125: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 126: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 127: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 128: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 129: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 130: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 131: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 132: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 133: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 134: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 135: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 136: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 137: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 138: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 139: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 140: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 141: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),           // 142: orrery.v1.BookRequest
-	(*ListBookingsRequest)(nil),   // 143: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),    // 144: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),      // 145: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 146: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 147: orrery.v1.Response
-	(*JobRuns)(nil),               // 148: orrery.v1.JobRuns
-	(*Streak)(nil),                // 149: orrery.v1.Streak
-	(*Run)(nil),                   // 150: orrery.v1.Run
-	(*Count)(nil),                 // 151: orrery.v1.Count
-	(*ReadyJob)(nil),              // 152: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 153: orrery.v1.SecretView
-	(*ResourceUse)(nil),           // 154: orrery.v1.ResourceUse
-	(*ResourceUser)(nil),          // 155: orrery.v1.ResourceUser
-	(*NamedView)(nil),             // 156: orrery.v1.NamedView
-	(*JobView)(nil),               // 157: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 158: orrery.v1.NotedAttempt
-	nil,                           // 159: orrery.v1.Job.TagsEntry
-	nil,                           // 160: orrery.v1.Job.MetadataEntry
-	nil,                           // 161: orrery.v1.Job.LabelsEntry
-	nil,                           // 162: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 163: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 164: orrery.v1.Job.ParamsEntry
-	nil,                           // 165: orrery.v1.Job.UsesEntry
-	nil,                           // 166: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 167: orrery.v1.Values.PlainEntry
-	nil,                           // 168: orrery.v1.Values.SealedEntry
-	nil,                           // 169: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 170: orrery.v1.Processor.ConfigEntry
-	nil,                           // 171: orrery.v1.Scope.MembersEntry
-	nil,                           // 172: orrery.v1.Pause.MembersEntry
-	nil,                           // 173: orrery.v1.Result.ResultsEntry
-	nil,                           // 174: orrery.v1.Repair.ResultsEntry
-	nil,                           // 175: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 176: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 177: orrery.v1.Parent.ResultsEntry
-	nil,                           // 178: orrery.v1.Notification.SecretsEntry
-	nil,                           // 179: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                           // 180: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                           // 181: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                           // 182: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                           // 183: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 184: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 185: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 186: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 187: orrery.v1.ListJobsRequest.LabelsEntry
+	(*Ping)(nil),                  // 43: orrery.v1.Ping
+	(*CancelBooking)(nil),         // 44: orrery.v1.CancelBooking
+	(*OutboxKey)(nil),             // 45: orrery.v1.OutboxKey
+	(*Assign)(nil),                // 46: orrery.v1.Assign
+	(*AssignItem)(nil),            // 47: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),        // 48: orrery.v1.SlotAssignment
+	(*Finish)(nil),                // 49: orrery.v1.Finish
+	(*FinishItem)(nil),            // 50: orrery.v1.FinishItem
+	(*Lost)(nil),                  // 51: orrery.v1.Lost
+	(*LostItem)(nil),              // 52: orrery.v1.LostItem
+	(*Cancel)(nil),                // 53: orrery.v1.Cancel
+	(*Forget)(nil),                // 54: orrery.v1.Forget
+	(*ExpiredJob)(nil),            // 55: orrery.v1.ExpiredJob
+	(*Slow)(nil),                  // 56: orrery.v1.Slow
+	(*SetClusterConfig)(nil),      // 57: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),             // 58: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),          // 59: orrery.v1.RaiseVersion
+	(*ClearHistory)(nil),          // 60: orrery.v1.ClearHistory
+	(*PutSecret)(nil),             // 61: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),          // 62: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),            // 63: orrery.v1.WriteToken
+	(*Note)(nil),                  // 64: orrery.v1.Note
+	(*MoveDue)(nil),               // 65: orrery.v1.MoveDue
+	(*MovedDue)(nil),              // 66: orrery.v1.MovedDue
+	(*SetClock)(nil),              // 67: orrery.v1.SetClock
+	(*Drained)(nil),               // 68: orrery.v1.Drained
+	(*Answer)(nil),                // 69: orrery.v1.Answer
+	(*StateMeta)(nil),             // 70: orrery.v1.StateMeta
+	(*JobRecord)(nil),             // 71: orrery.v1.JobRecord
+	(*JobState)(nil),              // 72: orrery.v1.JobState
+	(*FinishCheck)(nil),           // 73: orrery.v1.FinishCheck
+	(*Forecast)(nil),              // 74: orrery.v1.Forecast
+	(*ForecastStep)(nil),          // 75: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),        // 76: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),           // 77: orrery.v1.BackfillJob
+	(*Spans)(nil),                 // 78: orrery.v1.Spans
+	(*ExecutionRecord)(nil),       // 79: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                 // 80: orrery.v1.Watch
+	(*Parent)(nil),                // 81: orrery.v1.Parent
+	(*SlotRecord)(nil),            // 82: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),         // 83: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),             // 84: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),            // 85: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),         // 86: orrery.v1.RequestRecord
+	(*Notification)(nil),          // 87: orrery.v1.Notification
+	(*DayCount)(nil),              // 88: orrery.v1.DayCount
+	(*SecretRecord)(nil),          // 89: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),           // 90: orrery.v1.TokenRecord
+	(*Booking)(nil),               // 91: orrery.v1.Booking
+	(*NamedRecord)(nil),           // 92: orrery.v1.NamedRecord
+	(*Catalog)(nil),               // 93: orrery.v1.Catalog
+	(*AuditRecord)(nil),           // 94: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),        // 95: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),         // 96: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),       // 97: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                 // 98: orrery.v1.Event
+	(*Envelope)(nil),              // 99: orrery.v1.Envelope
+	(*Heartbeat)(nil),             // 100: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),           // 101: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),      // 102: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),               // 103: orrery.v1.Watches
+	(*WatchedTrigger)(nil),        // 104: orrery.v1.WatchedTrigger
+	(*NotLeader)(nil),             // 105: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 106: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 107: orrery.v1.AskLeader
+	(*RunAttempt)(nil),            // 108: orrery.v1.RunAttempt
+	(*AttemptStarted)(nil),        // 109: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 110: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 111: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 112: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 113: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 114: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 115: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 116: orrery.v1.ClientReply
+	(*Request)(nil),               // 117: orrery.v1.Request
+	(*ListTokensRequest)(nil),     // 118: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),       // 119: orrery.v1.IdentifyRequest
+	(*WriteJobsRequest)(nil),      // 120: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 121: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 122: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 123: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 124: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 125: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 126: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 127: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 128: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 129: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 130: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 131: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 132: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 133: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 134: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 135: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 136: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 137: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 138: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 139: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 140: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 141: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 142: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),           // 143: orrery.v1.BookRequest
+	(*PingRequest)(nil),           // 144: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),   // 145: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),    // 146: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),      // 147: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 148: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 149: orrery.v1.Response
+	(*JobRuns)(nil),               // 150: orrery.v1.JobRuns
+	(*Streak)(nil),                // 151: orrery.v1.Streak
+	(*Run)(nil),                   // 152: orrery.v1.Run
+	(*Count)(nil),                 // 153: orrery.v1.Count
+	(*ReadyJob)(nil),              // 154: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 155: orrery.v1.SecretView
+	(*ResourceUse)(nil),           // 156: orrery.v1.ResourceUse
+	(*ResourceUser)(nil),          // 157: orrery.v1.ResourceUser
+	(*NamedView)(nil),             // 158: orrery.v1.NamedView
+	(*JobView)(nil),               // 159: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 160: orrery.v1.NotedAttempt
+	nil,                           // 161: orrery.v1.Job.TagsEntry
+	nil,                           // 162: orrery.v1.Job.MetadataEntry
+	nil,                           // 163: orrery.v1.Job.LabelsEntry
+	nil,                           // 164: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 165: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 166: orrery.v1.Job.ParamsEntry
+	nil,                           // 167: orrery.v1.Job.UsesEntry
+	nil,                           // 168: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 169: orrery.v1.Values.PlainEntry
+	nil,                           // 170: orrery.v1.Values.SealedEntry
+	nil,                           // 171: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 172: orrery.v1.Processor.ConfigEntry
+	nil,                           // 173: orrery.v1.Scope.MembersEntry
+	nil,                           // 174: orrery.v1.Pause.MembersEntry
+	nil,                           // 175: orrery.v1.Result.ResultsEntry
+	nil,                           // 176: orrery.v1.Repair.ResultsEntry
+	nil,                           // 177: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 178: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 179: orrery.v1.Parent.ResultsEntry
+	nil,                           // 180: orrery.v1.Notification.SecretsEntry
+	nil,                           // 181: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                           // 182: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                           // 183: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                           // 184: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                           // 185: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 186: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 187: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 188: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 189: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	159, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	160, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	161, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	161, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	162, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	163, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	162, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	163, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	164, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	165, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	164, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	166, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	165, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	166, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	167, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	168, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	167, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	168, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	169, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	170, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	169, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	170, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	171, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	172, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	171, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	173, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	5,   // 24: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	172, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	174, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	17,  // 26: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	173, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	175, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 28: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	22,  // 29: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	23,  // 30: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -16668,228 +16992,233 @@ var file_orrery_proto_depIdxs = []int32{
 	30,  // 33: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
 	31,  // 34: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
 	34,  // 35: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	45,  // 36: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	48,  // 37: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	50,  // 38: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	52,  // 39: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	53,  // 40: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	56,  // 41: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	57,  // 42: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	58,  // 43: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	67,  // 44: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	59,  // 45: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	60,  // 46: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	61,  // 47: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	63,  // 48: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	64,  // 49: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	55,  // 50: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	46,  // 36: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	49,  // 37: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	51,  // 38: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	53,  // 39: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	54,  // 40: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	57,  // 41: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	58,  // 42: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	59,  // 43: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	68,  // 44: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	60,  // 45: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	61,  // 46: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	62,  // 47: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	64,  // 48: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	65,  // 49: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	56,  // 50: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
 	27,  // 51: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	66,  // 52: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	67,  // 52: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
 	26,  // 53: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
 	38,  // 54: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
 	39,  // 55: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
 	41,  // 56: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
 	42,  // 57: orrery.v1.Command.book:type_name -> orrery.v1.Book
-	43,  // 58: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
+	44,  // 58: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
 	40,  // 59: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	62,  // 60: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
-	0,   // 61: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	24,  // 62: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	16,  // 63: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	28,  // 64: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	11,  // 65: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	25,  // 66: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	29,  // 67: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	24,  // 68: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	16,  // 69: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	24,  // 70: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	16,  // 71: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	32,  // 72: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	16,  // 73: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	33,  // 74: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	36,  // 75: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	44,  // 76: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	37,  // 77: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	35,  // 78: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	33,  // 79: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	24,  // 80: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	3,   // 81: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	3,   // 82: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	37,  // 83: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	127, // 84: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	174, // 85: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	73,  // 86: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	72,  // 87: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	142, // 88: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	24,  // 89: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	46,  // 90: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	47,  // 91: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	33,  // 92: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	49,  // 93: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	19,  // 94: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 95: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	51,  // 96: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	19,  // 97: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	54,  // 98: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	15,  // 99: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	89,  // 100: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	65,  // 101: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	15,  // 102: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 103: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	23,  // 104: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	77,  // 105: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	77,  // 106: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	72,  // 107: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	73,  // 108: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	74,  // 109: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	127, // 110: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	76,  // 111: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	39,  // 112: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	23,  // 113: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	80,  // 114: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	81,  // 115: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	79,  // 116: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 117: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 118: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	23,  // 119: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	175, // 120: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	176, // 121: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	177, // 122: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	82,  // 123: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	18,  // 124: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	44,  // 125: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	80,  // 126: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 127: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	80,  // 128: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 129: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	68,  // 130: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 131: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	78,  // 132: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	178, // 133: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	73,  // 134: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	23,  // 135: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	23,  // 136: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	3,   // 137: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	23,  // 138: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	11,  // 139: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	23,  // 140: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	91,  // 141: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	15,  // 142: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	23,  // 143: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	19,  // 144: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	100, // 145: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	179, // 146: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	180, // 147: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	19,  // 148: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	103, // 149: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 150: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	181, // 151: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	182, // 152: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	19,  // 153: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	183, // 154: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	184, // 155: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	80,  // 156: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	185, // 157: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 158: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	19,  // 159: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 160: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 161: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 162: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 163: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 164: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	116, // 165: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	147, // 166: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	23,  // 167: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	121, // 168: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	122, // 169: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	123, // 170: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	124, // 171: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	130, // 172: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	131, // 173: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	56,  // 174: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	132, // 175: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	135, // 176: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	139, // 177: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	146, // 178: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	126, // 179: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	133, // 180: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	125, // 181: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	134, // 182: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	60,  // 183: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	61,  // 184: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	140, // 185: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	63,  // 186: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	145, // 187: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	135, // 188: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	136, // 189: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	137, // 190: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	138, // 191: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	119, // 192: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	120, // 193: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	26,  // 194: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	141, // 195: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	124, // 196: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	127, // 197: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	39,  // 198: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	128, // 199: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	129, // 200: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	142, // 201: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	43,  // 202: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	143, // 203: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	144, // 204: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	40,  // 205: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	62,  // 206: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	117, // 207: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	118, // 208: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	121, // 209: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	122, // 210: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 211: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	28,  // 212: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 213: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 214: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	186, // 215: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	187, // 216: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 217: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	68,  // 218: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	157, // 219: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	78,  // 220: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 221: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	87,  // 222: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	153, // 223: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	93,  // 224: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	148, // 225: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	151, // 226: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	156, // 227: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	75,  // 228: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	73,  // 229: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	90,  // 230: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	154, // 231: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 232: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	89,  // 233: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 234: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	150, // 235: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	149, // 236: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	152, // 237: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	23,  // 238: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	155, // 239: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	155, // 240: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	91,  // 241: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	91,  // 242: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	70,  // 243: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	71,  // 244: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	70,  // 245: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	107, // 246: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 247: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 248: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 249: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 250: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 251: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 252: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	253, // [253:253] is the sub-list for method output_type
-	253, // [253:253] is the sub-list for method input_type
-	253, // [253:253] is the sub-list for extension type_name
-	253, // [253:253] is the sub-list for extension extendee
-	0,   // [0:253] is the sub-list for field type_name
+	63,  // 60: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	43,  // 61: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
+	0,   // 62: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	24,  // 63: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	16,  // 64: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	28,  // 65: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	11,  // 66: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	25,  // 67: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	29,  // 68: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	24,  // 69: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	16,  // 70: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	24,  // 71: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	16,  // 72: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	32,  // 73: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	16,  // 74: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	33,  // 75: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	36,  // 76: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	45,  // 77: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	37,  // 78: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	35,  // 79: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	33,  // 80: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	24,  // 81: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	3,   // 82: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	3,   // 83: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	37,  // 84: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	128, // 85: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	176, // 86: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	74,  // 87: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	73,  // 88: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	143, // 89: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	24,  // 90: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	144, // 91: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	24,  // 92: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	16,  // 93: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	47,  // 94: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	48,  // 95: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	33,  // 96: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	50,  // 97: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	19,  // 98: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 99: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	52,  // 100: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	19,  // 101: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	55,  // 102: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	15,  // 103: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	90,  // 104: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	66,  // 105: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	15,  // 106: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	0,   // 107: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	23,  // 108: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	78,  // 109: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	78,  // 110: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	73,  // 111: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	74,  // 112: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	75,  // 113: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	128, // 114: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	77,  // 115: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	39,  // 116: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	23,  // 117: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	81,  // 118: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	82,  // 119: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	80,  // 120: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 121: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 122: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	23,  // 123: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	177, // 124: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	178, // 125: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	179, // 126: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	83,  // 127: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	18,  // 128: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	45,  // 129: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	81,  // 130: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 131: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	81,  // 132: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 133: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	69,  // 134: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 135: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	79,  // 136: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	180, // 137: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	74,  // 138: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	23,  // 139: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	23,  // 140: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	3,   // 141: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	23,  // 142: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	11,  // 143: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	23,  // 144: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	92,  // 145: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	15,  // 146: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	23,  // 147: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	19,  // 148: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	101, // 149: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	181, // 150: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	182, // 151: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	19,  // 152: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	104, // 153: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 154: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	183, // 155: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	184, // 156: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	19,  // 157: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	185, // 158: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	186, // 159: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	81,  // 160: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	187, // 161: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 162: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	19,  // 163: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 164: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 165: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 166: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 167: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 168: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	117, // 169: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	149, // 170: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	23,  // 171: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	122, // 172: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	123, // 173: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	124, // 174: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	125, // 175: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	131, // 176: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	132, // 177: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	57,  // 178: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	133, // 179: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	136, // 180: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	140, // 181: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	148, // 182: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	127, // 183: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	134, // 184: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	126, // 185: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	135, // 186: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	61,  // 187: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	62,  // 188: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	141, // 189: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	64,  // 190: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	147, // 191: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	136, // 192: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	137, // 193: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	138, // 194: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	139, // 195: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	120, // 196: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	121, // 197: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	26,  // 198: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	142, // 199: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	125, // 200: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	128, // 201: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	39,  // 202: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	129, // 203: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	130, // 204: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	143, // 205: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	44,  // 206: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	145, // 207: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	146, // 208: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	40,  // 209: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	63,  // 210: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	118, // 211: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	119, // 212: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	144, // 213: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	122, // 214: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	123, // 215: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 216: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	28,  // 217: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 218: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 219: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	188, // 220: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	189, // 221: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 222: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	69,  // 223: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	159, // 224: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	79,  // 225: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 226: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	88,  // 227: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	155, // 228: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	94,  // 229: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	150, // 230: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	153, // 231: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	158, // 232: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	76,  // 233: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	74,  // 234: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	91,  // 235: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	156, // 236: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 237: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	90,  // 238: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 239: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	152, // 240: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	151, // 241: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	154, // 242: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	23,  // 243: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	157, // 244: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	157, // 245: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	92,  // 246: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	92,  // 247: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	71,  // 248: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	72,  // 249: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	71,  // 250: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	108, // 251: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 252: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 253: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 254: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 255: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 256: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 257: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	258, // [258:258] is the sub-list for method output_type
+	258, // [258:258] is the sub-list for method input_type
+	258, // [258:258] is the sub-list for extension type_name
+	258, // [258:258] is the sub-list for extension extendee
+	0,   // [0:258] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -16929,6 +17258,7 @@ func file_orrery_proto_init() {
 		(*Command_CancelBooking)(nil),
 		(*Command_Repair)(nil),
 		(*Command_WriteToken)(nil),
+		(*Command_Ping)(nil),
 	}
 	file_orrery_proto_msgTypes[34].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
@@ -16936,13 +17266,13 @@ func file_orrery_proto_init() {
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[62].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[63].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 	}
-	file_orrery_proto_msgTypes[116].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[117].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -16984,6 +17314,12 @@ func file_orrery_proto_init() {
 		(*Request_WriteToken)(nil),
 		(*Request_ListTokens)(nil),
 		(*Request_Identify)(nil),
+		(*Request_Ping)(nil),
+	}
+	file_orrery_proto_msgTypes[144].OneofWrappers = []any{
+		(*PingRequest_Start)(nil),
+		(*PingRequest_Log)(nil),
+		(*PingRequest_ExitCode)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -16991,7 +17327,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   188,
+			NumMessages:   190,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

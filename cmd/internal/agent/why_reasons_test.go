@@ -49,6 +49,20 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		func(a *reasonAgent) { a.putAndRun(`echo rows > "$ORRERY_RESULTS"`, nil) },
 		"Attempt 1 of 1 failed on n1: its results could not be read." + noRetries + output + "results: line 1: expected name=value; for values of several lines, write one JSON object",
 	},
+	orrery.ReasonNoPing: {
+		func(a *reasonAgent) {
+			a.must("POST", "/v1/jobs", fields{"name": "a", "schedule": "@at " + time.Now().Add(2*time.Second).Format(time.RFC3339), "executor": "elsewhere", "start_deadline": "2s"})
+		},
+		"It was skipped because no ping arrived in time.\nThe job sets start_deadline: 2s.",
+	},
+	orrery.ReasonElsewhere: {
+		func(a *reasonAgent) {
+			a.must("POST", "/v1/jobs", fields{"name": "a", "schedule": "@manually", "executor": "shell", "executor_config": fields{"command": "true"}})
+			a.must("POST", "/v1/jobs/a/bookings?key=k&at=2s", fields{})
+			a.must("POST", "/v1/jobs", fields{"name": "a", "schedule": "@manually", "executor": "elsewhere"})
+		},
+		"It was skipped because its job runs elsewhere, so the cluster cannot start it. It was booked, with the key k.",
+	},
 	orrery.ReasonUnmet: {
 		func(a *reasonAgent) { a.waitForImport(fields{"start_deadline": "1s"}) },
 		"It was skipped because it waited in vain for import.\nThe job sets start_deadline: 1s.",

@@ -26,7 +26,7 @@ type Execution struct {
 	Attempt         int       `json:"attempt" doc:"latest attempt, from 1; 0 if there is none"`
 	OutputTruncated bool      `json:"output_truncated"`
 
-	Cause     string    `json:"cause" enum:"scheduled,catch_up,manual,chain,backfill,boot,booking,repair"`
+	Cause     string    `json:"cause" enum:"scheduled,catch_up,manual,chain,backfill,boot,booking,repair,ping"`
 	State     string    `json:"state" enum:"queued,running,backoff,cancelling,succeeded,failed,lost,cancelled,skipped"`
 	Reason    string    `json:"reason,omitempty" doc:"why it ended or did not run"`
 	CreatedAt time.Time `json:"created_at"`
@@ -140,6 +140,8 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 		case base.State != "queued":
 		case len(r.GetWaitsFor()) > 0:
 			base.WaitsFor = "it waits for " + strings.Join(r.GetWaitsFor(), ", ") + " of " + base.Date
+		case r.GetElsewhere():
+			base.WaitsFor = "no ping has arrived yet"
 		case r.GetReady():
 			base.WaitsFor = "no suitable member is free"
 		case r.GetBackfill() != 0:
@@ -225,6 +227,8 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonStartFailed:   "its process could not be started",
 	orrery.ReasonOver:          "its job had expired or completed",
 	orrery.ReasonRestored:      "an earlier snapshot was restored, and it may have run since that snapshot was taken",
+	orrery.ReasonNoPing:        "no ping arrived in time",
+	orrery.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",
 }
 
 // DescribeReason returns a reason as a clause about an execution, such as "a user cancelled it". member is ""

@@ -76,6 +76,8 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text = lacking
 	case orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSkipped:
 		w.Text, decided = whySkipped(r, job)
+	case r.GetElsewhere() && (r.GetReady() || len(r.GetSlots()) > 0):
+		w.Text, decided = whyElsewhere(r, job)
 	case r.GetReady() && w.State == "queued":
 		short, _, _ := strings.Cut(placement.Shortfall(c.Members), "; ") // w.Members has the details
 		if len(paused) > 0 {
@@ -164,7 +166,7 @@ func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	due, created := wire.Time(r.GetDueNs()), wire.Time(r.GetCreatedNs())
 	started := wire.Time(r.GetStartedNs())
 	switch early := due.Sub(started); {
-	case due.IsZero() || started.IsZero() || early.Abs() < minDelay || r.GetBackfill() != 0 || r.GetRepairs() != 0:
+	case due.IsZero() || started.IsZero() || early.Abs() < minDelay || r.GetBackfill() != 0 || r.GetRepairs() != 0 || r.GetElsewhere():
 		return ""
 	case early > 0:
 		return fmt.Sprintf("It started %s early according to its member's clock: that clock or the leader's was wrong.", text.FormatDuration(early.Round(time.Second/10)))
@@ -243,7 +245,9 @@ func concurrencyRule(job orrery.Job) rule {
 func ruleForReason(reason orrery.Reason, job orrery.Job) rule {
 	switch reason {
 	case orrery.ReasonDeadline:
-		return ruleOf("deadline", job.Deadline, false)
+		return ruleOf("deadline", job.WithDefaults(orrery.ClusterConfig{}).Deadline, job.Elsewhere() && job.Deadline == 0)
+	case orrery.ReasonNoPing:
+		return ruleOf("start_deadline", job.WithDefaults(orrery.ClusterConfig{}).StartDeadline, job.StartDeadline == 0)
 	case orrery.ReasonStartDeadline:
 		return ruleOf("start_deadline", job.StartDeadline, false)
 	case orrery.ReasonTimeout:
@@ -309,6 +313,9 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 		}
 		return sentence + "a newer execution replaced it.", decided
 	case orrery.ReasonMisfire:
+		if r.GetElsewhere() {
+			return sentence + "the cluster could not take pings at that time. Whether it ran is unknown.", rule{}
+		}
 		if last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs())); job.Misfire != orrery.MisfireSkip && job.MisfireWindow > 0 && wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
 			return sentence + "its due time was missed, and was too old to catch up on.", ruleOf("misfire_window", job.MisfireWindow, false)
 		}

@@ -2,7 +2,7 @@
 // time that has no execution. It produces the sentences of orrery why and of notifications.
 //
 // execution.go explains executions, due.go due times without one, time.go calendars, pauses and dates, run.go
-// bookings, values, repairs and resources, and this file parents that did not start a job. The clause for each reason comes from
+// bookings, values, repairs and resources, elsewhere.go runs that pings report, and this file parents that did not start a job. The clause for each reason comes from
 // [api.DescribeReason]. The package reads the cluster only through [State].
 package explain
 

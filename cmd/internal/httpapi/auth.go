@@ -172,6 +172,7 @@ func hashToken(token string) tokenHash { return sha256.Sum256([]byte(token)) }
 type Token struct {
 	Name  string
 	Scope Scope // the highest of its scopes
+	Ping  bool  // it is a key for pings, and has no scope
 	hash  tokenHash
 }
 
@@ -181,10 +182,10 @@ func ParseToken(text string) (Token, error) {
 	if len(parts) != 3 || parts[0] == "" {
 		return Token{}, orrery.Invalidf("expected name:scopes:hash, the line that orrery token create prints below the token")
 	}
-	t := Token{Name: parts[0]}
+	t := Token{Name: parts[0], Ping: parts[1] == "ping"}
 	for word := range strings.SplitSeq(parts[1], "+") {
 		scope, err := parseScope(word)
-		if err != nil {
+		if err != nil && !t.Ping {
 			return Token{}, orrery.Invalidf("api token %q: %v", t.Name, err)
 		}
 		t.Scope = max(t.Scope, scope)

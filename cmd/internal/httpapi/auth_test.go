@@ -274,6 +274,9 @@ func TestScopeMatrix(t *testing.T) {
 	w := newWorld(t, withTokens)
 	from := 0
 	for _, op := range httpapi.Operations() {
+		if strings.HasPrefix(op.Path, "/ping/") {
+			continue // the path is the credential: see TestKeysOfPings
+		}
 		for _, credential := range []struct {
 			token string
 			scope httpapi.Scope
@@ -345,6 +348,9 @@ func TestEachOperationHasAScope(t *testing.T) {
 	reads := []string{"POST /v1/jobs:plan", "POST /v1/rehearsal", "POST /v1/session", "DELETE /v1/session"}
 	for _, op := range httpapi.Operations() {
 		name := op.Method + " " + op.Path
+		if strings.HasPrefix(op.Path, "/ping/") {
+			continue
+		}
 		if (op.Scope == httpapi.ScopeNone) != slices.Contains(open, name) {
 			t.Errorf("%s needs %s: is that meant?", name, op.Scope)
 		}

@@ -508,7 +508,7 @@ var reasons = func() string {
 
 // causes lists the causes of executions, in the order of CauseKind.
 var causes = func() (names []string) {
-	for kind := orrery.CauseScheduled; kind <= orrery.CauseRepair; kind++ {
+	for kind := orrery.CauseScheduled; kind <= orrery.CausePing; kind++ {
 		names = append(names, kind.String())
 	}
 	return names

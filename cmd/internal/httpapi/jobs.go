@@ -256,7 +256,7 @@ func (a *API) validateJob(j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job,
 	if err := cmp.Or(cfg.Calendars.Check(job.Days), err); err != nil {
 		return job, nil, err
 	}
-	if !offered {
+	if !offered && !job.Elsewhere() {
 		warnings = append(warnings, "no alive member offers executor "+job.Executor+": the job will wait for one")
 	}
 	if why := a.shortfall(job, cfg); why != "" {

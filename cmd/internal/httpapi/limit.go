@@ -57,7 +57,7 @@ func (a *API) limit(c *call) error {
 	c.r.Body = c.requestBody
 	limit := a.opts.MaxBody
 	switch c.op.body {
-	case bodyStream, bodyFile: // bounded by its reader
+	case bodyStream, bodyFile, bodyOutput: // bounded by its reader
 		return nil
 	case bodyJobs:
 		limit = a.opts.MaxRestore

@@ -168,13 +168,15 @@ func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
 		}
 	case bodyStream:
 		media, schema = octets, &huma.Schema{Type: huma.TypeString, Format: "binary"}
+	case bodyOutput:
+		media, schema = plainText, &huma.Schema{Type: huma.TypeString}
 	case bodyValues:
 		schema = &huma.Schema{Type: huma.TypeObject, Description: "values by name"}
 	case bodyJob:
 	default:
 		schema = schemas.Schema(bodyTypes[kind], true, "")
 	}
-	body := &huma.RequestBody{Required: kind != bodyOptionalJobs && kind != bodyValues, Content: map[string]*huma.MediaType{media: {Schema: schema}}}
+	body := &huma.RequestBody{Required: kind != bodyOptionalJobs && kind != bodyValues && kind != bodyOutput, Content: map[string]*huma.MediaType{media: {Schema: schema}}}
 	if kind == bodyJob || kind == bodyNamed || kind == bodyJobs || kind == bodyOptionalJobs {
 		body.Content["application/yaml"] = body.Content[media]
 	}

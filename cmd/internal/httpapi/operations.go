@@ -48,6 +48,9 @@ func (op operation) patterns() []string {
 	case "/v1":
 		return []string{"/v1", "/v1/{$}"} // clients may append a path to an address that ends with a slash
 	}
+	if strings.HasPrefix(op.path, pingPrefix) {
+		return []string{op.path, op.path + "/{$}"} // curl would take a redirect for a success
+	}
 	return []string{op.path}
 }
 
@@ -69,6 +72,7 @@ const (
 	bodyNamed                 // a calendar, pause or resource
 	bodyValues                // parameters or results; optional
 	bodyBackfill              // jobs and dates
+	bodyOutput                // of a run elsewhere
 )
 
 // Combinations of common parameters.
@@ -200,7 +204,7 @@ var operations = slices.Concat([]operation{
 	{method: "DELETE", path: "/v1/jobs/{job}/bookings/{key}", id: "cancelBooking", summary: "cancel a booking that waits", scope: ScopeRun, response: typeOf[api.Booking](), common: prettyWrite, handler: plain((*API).cancelBooking)},
 	{method: "POST", path: "/v1/executions/{id}/retry", id: "retryExecution", summary: "run again what did not succeed in an execution or, if it succeeded, after it; the response is the first new execution", scope: ScopeRun, response: typeOf[[]api.Execution](), common: prettyWrite, handler: plain((*API).retryExecution)},
 	{method: "POST", path: "/v1/executions/{id}/done", id: "markDone", summary: "replace an execution with a success that does not run, with the results in the body", scope: ScopeRun, body: bodyValues, response: typeOf[[]api.Execution](), common: prettyWrite, handler: plain((*API).markDone)},
-}, namedOperations(api.KindCalendar), namedOperations(api.KindPause), namedOperations(api.KindResource))
+}, namedOperations(api.KindCalendar), namedOperations(api.KindPause), namedOperations(api.KindResource), pingOperations())
 
 // startPage is shown to browsers if the web interface is disabled.
 var startPage = template.Must(template.New("start").Parse(`<!doctype html>

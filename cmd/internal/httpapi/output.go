@@ -77,6 +77,9 @@ func (a *API) output(c *call, q outputParams) error {
 	if attempt == nil {
 		return c.content(q, memoryOutput{bytes.NewReader(nil)}) // it was skipped or is waiting
 	}
+	if record.GetElsewhere() {
+		return c.fromRecord(q, attempt, errRemoved)
+	}
 	if member := attempt.GetMember(); member != a.self {
 		err := a.forward(c, member, "the output is on "+member)
 		if orrery.CodeOf(err) == orrery.Unavailable {
@@ -360,6 +363,8 @@ func (a *API) followOutput(c *call, q outputParams, record *orrerypb.ExecutionRe
 	case err != nil:
 	case attempt == nil:
 		events.end(record, slot, EndEvent{})
+	case record.GetElsewhere():
+		events.endFromRecord(record, id, from, errRemoved)
 	case member == a.self:
 		err = a.follow(c.r.Context(), events, id, q.stream(), from)
 	default:
@@ -371,10 +376,11 @@ func (a *API) followOutput(c *call, q outputParams, record *orrerypb.ExecutionRe
 	return events.close(err)
 }
 
-// assigned reports whether a part of an execution has an attempt or will never have one.
+// assigned reports whether a part of an execution has an attempt or will never have one. The output of a run
+// elsewhere is only followed once it is complete.
 func assigned(record *orrerypb.ExecutionRecord, slot int) bool {
 	slots := record.GetSlots()
-	return slot < len(slots) && len(slots[slot].GetAttempts()) > 0 || orrery.State(record.GetState()) == orrery.StateClosed
+	return slot < len(slots) && len(slots[slot].GetAttempts()) > 0 && !record.GetElsewhere() || orrery.State(record.GetState()) == orrery.StateClosed
 }
 
 // awaitAssignment waits until a waiting execution gets an attempt.

@@ -94,7 +94,7 @@ func (a *API) buildStatus(c *call, detailed bool) api.Status {
 	}
 	a.addMembers(c, &s, standing.TooOld)
 	addFailed := func(c *call, s *api.Status) error { return a.addFailed(c, s, detailed) }
-	for _, part := range []func(*call, *api.Status) error{a.addCatalog, a.addResources, a.addNext, addFailed, a.addUnplaced, a.addStuck} {
+	for _, part := range []func(*call, *api.Status) error{a.addCatalog, a.addResources, a.addNext, addFailed, a.addUnplaced, a.addStuck, a.addBothSides} {
 		if err := part(c, &s); err != nil {
 			s.JobsUnknown = true
 			if s.Leader != "" { // otherwise the reason was already reported
@@ -424,7 +424,7 @@ func (a *API) addStuck(c *call, s *api.Status) error {
 	for _, r := range response.GetExecutions() {
 		x := api.FromExecution(r)[0]
 		reported := slices.ContainsFunc(s.Unplaced, func(j api.UnplacedJob) bool { return j.Job == x.JobName })
-		planned := len(r.GetWaitsFor()) > 0 || r.GetBackfill() != 0 // these may wait for hours
+		planned := len(r.GetWaitsFor()) > 0 || r.GetBackfill() != 0 || r.GetElsewhere() // these may wait for hours
 		if !reported && !planned && x.State == "queued" && x.Attempt == 0 && time.Since(wire.Time(max(r.GetCreatedNs(), r.GetReleasedNs()))) > stuckAfter && len(all) < maxStatusItems {
 			records, all = append(records, r), append(all, x)
 		}
@@ -464,7 +464,7 @@ const maxExplained = 100
 func (a *API) explainWaits(ctx context.Context, records []*orrerypb.ExecutionRecord, list []api.Execution) {
 	ready := map[int64]bool{}
 	for _, r := range records {
-		if r.GetReady() {
+		if r.GetReady() && !r.GetElsewhere() {
 			ready[int64(r.GetId())] = true
 		}
 	}

@@ -23,7 +23,7 @@ import (
 var hidden = map[protoreflect.FullName]bool{
 	"orrery.v1.Job.executor_config": true, "orrery.v1.Processor.config": true, "orrery.v1.RunAttempt.executor_config": true,
 	"orrery.v1.Webhook.url": true, "orrery.v1.Webhook.headers": true, "orrery.v1.Webhook.payload": true,
-	"orrery.v1.Result.output": true, "orrery.v1.Parent.output": true,
+	"orrery.v1.Result.output": true, "orrery.v1.Parent.output": true, "orrery.v1.PingRequest.output": true,
 	"orrery.v1.RunAttempt.secrets": true, "orrery.v1.Notification.secrets": true, "orrery.v1.PutSecret.sealed": true, "orrery.v1.SecretRecord.sealed": true,
 	"orrery.v1.SecretView.sealed": true, "orrery.v1.Values.sealed": true, "orrery.v1.JobTrigger.options": true, "orrery.v1.WatchedTrigger.secrets": true,
 	"orrery.v1.Scope.notify": true,

@@ -144,8 +144,11 @@ func (m *member) Forget(fence orrery.Fence) { delete(m.processes, fence) }
 const slotParts = 32
 
 func partsOf(executor string) int {
-	if executor == orrery.ExecutorHTTP {
+	switch executor {
+	case orrery.ExecutorHTTP:
 		return 1
+	case orrery.ExecutorElsewhere:
+		return 0
 	}
 	return slotParts
 }

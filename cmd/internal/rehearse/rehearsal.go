@@ -285,11 +285,14 @@ func (w *world) applyAtStamp(c *orrerypb.Command) {
 		w.apply(c)
 		return
 	}
-	w.at(at, func() {
-		if w.leader != nil {
-			w.post(w.leader, actors.ProposerName, actors.Propose{Term: w.term, Command: c})
-		}
-	})
+	w.at(at, func() { w.propose(c) })
+}
+
+// propose hands a command to the leader. Without one it is lost.
+func (w *world) propose(c *orrerypb.Command) {
+	if w.leader != nil {
+		w.post(w.leader, actors.ProposerName, actors.Propose{Term: w.term, Command: c})
+	}
 }
 
 // sorted returns the members by name.

@@ -147,6 +147,10 @@ func (s *stats) handle(event any) {
 			s.backfill.Ended = s.world.clock()
 		case store.EventExecutionCreated:
 			s.created(e)
+		case store.EventAttemptAssigned:
+			if r := s.open[e.GetExecution()]; e.GetIncarnation() == 0 && r != nil { // elsewhere
+				s.started(r)
+			}
 		case store.EventExecutionReady:
 			s.unplaced[e.GetExecution()] = true
 			s.setWaiting(s.open[e.GetExecution()], true)
@@ -163,6 +167,9 @@ func (s *stats) created(e *orrerypb.Event) {
 	j := s.world.jobs[orrery.UID(e.GetUid())]
 	r := &run{job: j, due: s.world.clock(), since: s.world.clock(), date: e.GetDate()}
 	s.open[e.GetExecution()] = r
+	if j.Elsewhere() && orrery.CauseKind(e.GetCause()) == orrery.CauseScheduled {
+		s.world.runElsewhere(e)
+	}
 	if e.GetBackfill() != 0 {
 		s.backfill.Runs++
 		return

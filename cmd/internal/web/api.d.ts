@@ -400,7 +400,7 @@ export interface Execution {
   /** latest attempt, from 1; 0 if there is none */
   attempt: number;
   output_truncated: boolean;
-  cause: "scheduled" | "catch_up" | "manual" | "chain" | "backfill" | "boot" | "booking" | "repair";
+  cause: "scheduled" | "catch_up" | "manual" | "chain" | "backfill" | "boot" | "booking" | "repair" | "ping";
   state: "queued" | "running" | "backoff" | "cancelling" | "succeeded" | "failed" | "lost" | "cancelled" | "skipped";
   /** why it ended or did not run */
   reason?: string;

@@ -13,7 +13,7 @@ export const isBad = ({ state }) => state === "failed" || state === "lost";
 
 /** causes has a label for each cause of an execution. */
 export const causes = /** @type {Record<string, string>} */ ({
-  scheduled: "scheduled", catch_up: "caught up", manual: "by hand", chain: "after another job", backfill: "backfill", boot: "start of its member", booking: "booked", repair: "repair",
+  scheduled: "scheduled", catch_up: "caught up", manual: "by hand", chain: "after another job", backfill: "backfill", boot: "start of its member", booking: "booked", repair: "repair", ping: "elsewhere, not due",
 });
 
 /**
@@ -64,7 +64,7 @@ const reasons = /** @type {Record<string, string>} */ ({
   disabled: "the job was disabled", deleted: "the job was deleted", cut_off: "its member lost the leader", silent: "its member stopped responding",
   restarted: "its member was restarted", refused: "its member refused it", shutdown: "its member was stopped", start_failed: "it could not be started", unplaced: "no matching member",
   early: "before its starts_at", over: "the job had expired or was done", restored: "a backup was restored", unmet: "it waited too long for other jobs",
-  parameters: "its parameters did not fit", results: "its results could not be read",
+  parameters: "its parameters did not fit", results: "its results could not be read", no_ping: "no ping arrived", elsewhere: "the job runs elsewhere",
 });
 
 /**

@@ -52,7 +52,7 @@ export const fromField = (text) => (text ? new Date(utc() ? `${text}Z` : text).t
 export const states = /** @type {[string, string][]} */ ([["Failed", "failed,lost"], ["Skipped", "skipped"], ["Waiting", "queued,backoff"], ["Running", "running,cancelling"]]);
 const reasons = [
   "exit", "timeout", "deadline", "start_deadline", "user", "replaced", "overlap", "queue_full", "misfire", "paused", "disabled", "deleted",
-  "cut_off", "silent", "restarted", "refused", "shutdown", "start_failed", "unplaced", "early", "over", "restored",
+  "cut_off", "silent", "restarted", "refused", "shutdown", "start_failed", "unplaced", "early", "over", "restored", "no_ping",
 ].map((reason) => /** @type {[string, string]} */ ([reason, reasonText({ reason })]));
 
 /** rare are the filters under "More filters". */

@@ -1,0 +1,159 @@
+package httpapi
+
+import (
+	"io"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Jobs elsewhere report their runs at the paths of a self-hosted Healthchecks: /ping/KEY/JOB or /ping/UUID, and
+// optionally a signal. The path is the credential, so it is never logged as it came.
+
+const (
+	pingPrefix = "/ping/"
+
+	// maxRunID fits a UUID, which Healthchecks requires, and a host name with a process id.
+	maxRunID = 64
+
+	// maxPingBody is how much of a body is read to find its end. A longer one is no reason to lose the ping.
+	maxPingBody = 16 << 20
+)
+
+// pingOperations returns the routes for pings. They authenticate their callers themselves.
+func pingOperations() (all []operation) {
+	for _, route := range []struct{ path, id, summary string }{
+		{"{key}", "pingUUID", "report a successful run of the job elsewhere that has the key as its uuid"},
+		{"{key}/{job}", "ping", "report a successful run of a job elsewhere, with a token of the role ping as the key; or, after a uuid, a signal"},
+		{"{key}/{job}/{signal}", "pingSignal", "report on a run of a job elsewhere: the signal is start, fail, log or an exit code"},
+	} {
+		get := operation{method: "GET", path: pingPrefix + route.path, id: route.id, summary: route.summary, media: plainText, handler: withParams((*API).ping)}
+		post := get
+		post.method, post.id, post.body = "POST", route.id+"WithOutput", bodyOutput
+		all = append(all, get, post)
+	}
+	return all
+}
+
+type pingParams struct {
+	RunID string `query:"rid" doc:"the same in all pings of a run, to tell parallel runs apart"`
+}
+
+// ping records a ping, and logs it only if it is refused: the others are in the job's history.
+func (a *API) ping(c *call, q pingParams) error {
+	key, job, signal := c.r.PathValue("key"), c.r.PathValue("job"), c.r.PathValue("signal")
+	c.r.URL.Path, c.r.URL.RawPath = pingPrefix+orrery.Redacted, ""
+	p := &orrerypb.PingRequest{Name: job, RunId: q.RunID, From: hostOf(c.r.RemoteAddr)}
+	if orrery.IsUUID(key) && signal == "" && setSignal(p, job) == nil {
+		p.Name, p.UuidHash, signal = "", orrery.HashUUID(key), job
+	}
+	if err := a.sendPing(c, p, key, signal); err != nil {
+		a.logAudit(c, "after", slog.String("error", err.Error()))
+		return err
+	}
+	h := c.w.Header()
+	h.Set("Content-Type", "text/plain; charset=utf-8")
+	h.Set("Cache-Control", "no-store")                           // a proxy must pass each ping on
+	h.Set("Ping-Body-Limit", strconv.Itoa(orrery.MaxOutputTail)) // runitor sends as much of the end of the output
+	return c.send(http.StatusOK, []byte("OK"))
+}
+
+func (a *API) sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (err error) {
+	if err := setSignal(p, signal); err != nil {
+		return err
+	}
+	if len(p.RunId) > maxRunID || !utf8.ValidString(p.RunId) {
+		return orrery.Invalidf("rid: expected a text of at most %d bytes, such as a UUID", maxRunID)
+	}
+	if err := a.identifyPinger(c, p, key); err != nil {
+		return err
+	}
+	if p.Output, p.Truncated, err = readTail(io.LimitReader(c.r.Body, maxPingBody)); err != nil {
+		return statusError(http.StatusBadRequest, "the body could not be read: %v", err)
+	}
+	if !a.requests.tryAcquire() {
+		return c.overloaded("too many requests are in progress: retry soon")
+	}
+	defer a.requests.release()
+	_, err = a.askWrite(c.r.Context(), &orrerypb.Request{Author: c.author(), Body: &orrerypb.Request_Ping{Ping: p}})
+	if code := orrery.CodeOf(err); code == orrery.Unavailable || code == orrery.Unknown {
+		return orrery.Errorf(code, "the ping is not confirmed: send it again") // the reason would name members
+	}
+	if p.UuidHash != "" {
+		a.guesses.record(c.r, hashToken(p.UuidHash), err == nil)
+	}
+	return err
+}
+
+// identifyPinger checks the key of a ping. Only the leader can check a UUID, but guesses are slowed down here.
+func (a *API) identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
+	tokens := *a.tokens.Load()
+	switch {
+	case p.UuidHash != "":
+		return a.guesses.wait(c, hashToken(p.UuidHash))
+	case p.Name == "":
+		return orrery.Errorf(orrery.NotFound, "expected /ping/KEY/JOB or /ping/UUID")
+	case a.isOpen() && c.r.Header.Get("Sec-Fetch-Site") == "cross-site": // even a GET has effects
+		return statusError(http.StatusForbidden, "pages of other sites cannot ping a cluster without tokens")
+	case a.isOpen():
+		return a.sameSite(c.r)
+	}
+	t, err := a.findToken(c, tokens, key)
+	if err == nil && !t.Ping {
+		return statusError(http.StatusForbidden, "token %q is not for pings: addresses end up in logs, so the key must have the role ping and no other", t.Name)
+	}
+	return err
+}
+
+// setSignal reads the last part of a ping's path.
+func setSignal(p *orrerypb.PingRequest, signal string) error {
+	switch code, err := strconv.ParseUint(signal, 10, 8); {
+	case signal == "start":
+		p.Signal = &orrerypb.PingRequest_Start{Start: true}
+	case signal == "log":
+		p.Signal = &orrerypb.PingRequest_Log{Log: true}
+	case signal == "fail":
+		p.Signal = &orrerypb.PingRequest_ExitCode{ExitCode: 1}
+	case signal == "" || err == nil:
+		p.Signal = &orrerypb.PingRequest_ExitCode{ExitCode: uint32(code)}
+	default:
+		return orrery.Invalidf("the path must end with the job, or with start, fail, log or an exit code from 0 to 255")
+	}
+	return nil
+}
+
+// readTail returns as much of the end of a body as a record keeps.
+func readTail(body io.Reader) (tail []byte, truncated bool, err error) {
+	for piece := make([]byte, 16<<10); err == nil; {
+		var n int
+		n, err = body.Read(piece)
+		tail = append(tail, piece[:n]...)
+		if surplus := len(tail) - orrery.MaxOutputTail; surplus > 0 {
+			tail, truncated = slices.Delete(tail, 0, surplus), true
+		}
+	}
+	if err == io.EOF {
+		err = nil
+	}
+	return tail, truncated, err
+}
+
+// addBothSides reports jobs that were moved to the cluster and still get pings.
+func (a *API) addBothSides(c *call, s *api.Status) error {
+	response, err := c.ask(&orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: time.Now().UnixNano()}}})
+	if orrery.CodeOf(err) == orrery.Invalid { // a server of an older release, which takes no pings
+		return nil
+	}
+	jobs := response.GetCount().GetBothSides()
+	for _, job := range jobs[:min(len(jobs), maxStatusItems)] {
+		s.ProblemOf(api.KindJob, "job %s runs on both sides: members run it, and it was pinged within the last day. Remove it from its old machine, or the pings from its command", job)
+	}
+	return err
+}
