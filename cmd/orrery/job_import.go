@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"os/user"
@@ -23,7 +24,7 @@ import (
 )
 
 func jobImportCommand() *cobra.Command {
-	return group("import", "Import jobs from cron or Dkron", importCrontabCommand(), importDkronCommand())
+	return group("import", "Import jobs from cron, Dkron or Healthchecks", importCrontabCommand(), importDkronCommand(), importHealthchecksCommand())
 }
 
 // imported is the result of a conversion, with notes on what the user has to decide.
@@ -32,6 +33,7 @@ type imported struct {
 	named   []api.Named
 	notes   []string
 	skipped int // jobs that could not be converted
+	watched []watchedCrontab
 
 	apply func(cmd *cobra.Command, c *client.Client, jobs []api.Job) error // creates the jobs
 }
@@ -79,6 +81,10 @@ type crontabOptions struct {
 	system string // whether there is a user column: yes, no, or "" to detect it
 	zone   string
 	tags   map[string]string
+	prefix string
+	only   []string // names of the jobs to import; nil: all
+	watch  string   // folder for watched crontabs; "": the jobs move to the cluster
+	ping   string   // URL in watched crontabs
 }
 
 func importCrontabCommand() *cobra.Command {
@@ -87,17 +93,27 @@ func importCrontabCommand() *cobra.Command {
 		Use:   "crontab FILE…",
 		Short: "Convert crontabs to jobs",
 		Long: "Convert each line of a crontab to a job definition. Definitions go to stdout; anything that needs a\n" +
-			"decision goes to stderr. FILE can be a folder such as /etc/cron.d, or - for stdin.",
+			"decision goes to stderr. FILE can be a folder such as /etc/cron.d, or - for stdin.\n\n" +
+			"With --watch, cron keeps running the commands, and the cluster reports late, missed and failed runs.\n" +
+			"To move such a job later, import it again without --watch: it keeps its name and history.",
 		Example: "  crontab -l | orrery job import crontab - > jobs.yml\n" +
-			"  orrery job import crontab /etc/crontab /etc/cron.d --tag role=db --apply",
+			"  orrery job import crontab /etc/crontab /etc/cron.d --tag role=db --apply\n" +
+			"  orrery job import crontab /etc/crontab --watch new/ --ping https://orrery.example.com/ping/KEY",
 		Args: checkArgs(cobra.MinimumNArgs(1)),
 	}, func(cmd *cobra.Command, paths []string) (*imported, error) {
+		if err := o.checkWatch(); err != nil {
+			return nil, err
+		}
 		return readCrontabs(cmd.InOrStdin(), paths, o)
 	})
 	f := cmd.Flags()
 	f.StringVar(&o.system, "user-column", "", "whether lines have a user column: yes or no (default: detected)")
 	f.StringVar(&o.zone, "timezone", "", "time zone of the crontab (default: this machine's)")
 	f.StringToStringVar(&o.tags, "tag", nil, "tag=value of the members that run the jobs; repeatable (default: any member)")
+	f.StringVar(&o.prefix, "prefix", "", "start of new job names, such as db1-, to tell the jobs of several machines apart")
+	f.StringSliceVar(&o.only, "job", nil, "import only the job of this name; repeatable")
+	f.StringVar(&o.watch, "watch", "", "leave the jobs with cron, and write crontabs that report their runs into this `folder`")
+	f.StringVar(&o.ping, "ping", "", "with --watch: `URL` that the crontabs report to, ending in /ping/KEY")
 	return cmd
 }
 
@@ -126,9 +142,20 @@ func readCrontabs(stdin io.Reader, paths []string, o crontabOptions) (*imported,
 				found.skipped++
 				continue
 			}
-			found.addCrontab(file, string(text), o, taken)
+			if entries := found.addCrontab(file, string(text), o, taken); o.watch != "" && len(entries) > 0 {
+				found.watched = append(found.watched, watchedCrontab{file, string(text), entries})
+			}
 		}
 	}
+	if o.watch != "" {
+		return found, found.writeWatched(o)
+	}
+	for _, name := range o.only {
+		if !taken[name] {
+			return nil, orrery.Errorf(orrery.NotFound, "--job %s: no such job: expected one of %s", name, joinFirst(slices.Sorted(maps.Keys(taken))))
+		}
+	}
+	found.jobs = slices.DeleteFunc(found.jobs, func(j api.Job) bool { return o.only != nil && !slices.Contains(o.only, j.Name) })
 	found.noteRequirements(o)
 	return found, nil
 }
@@ -164,8 +191,9 @@ func distinct(all []string) []string {
 	return slices.DeleteFunc(slices.Compact(all), func(text string) bool { return text == "" })
 }
 
-func (i *imported) addCrontab(file, text string, o crontabOptions, taken map[string]bool) {
-	from := crontab.Source{Zone: o.zone, Home: homeOf, Tags: o.tags}
+// addCrontab adds the jobs of a crontab, and returns its entries with their names.
+func (i *imported) addCrontab(file, text string, o crontabOptions, taken map[string]bool) []crontab.Entry {
+	from := crontab.Source{Zone: o.zone, Home: homeOf, Tags: o.tags, Prefix: o.prefix, Watch: o.watch != ""}
 	if filepath.Base(filepath.Dir(file)) == "cron.d" {
 		from.Name = filepath.Base(file)
 	}
@@ -187,6 +215,7 @@ func (i *imported) addCrontab(file, text string, o crontabOptions, taken map[str
 			i.skipped++
 		}
 	}
+	return entries
 }
 
 // crontabsOf returns the file, or the files in a folder that cron would read. Like cron, it ignores

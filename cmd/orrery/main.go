@@ -16,6 +16,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cronshell"
 	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/zones"
@@ -49,6 +50,9 @@ func (e exitError) Error() string {
 func (e exitError) Unwrap() error { return e.err }
 
 func main() {
+	if len(os.Args) > 2 && os.Args[1] == "-c" { // as the SHELL of a watched crontab
+		os.Exit(cronshell.Run(os.Args[1:]))
+	}
 	if len(os.Args) > 1 && os.Args[1] == "agent" {
 		hangups(context.Background()) // an early SIGHUP must not kill the agent
 	}

@@ -22,18 +22,30 @@ type Source struct {
 	Zone string                   // IANA time zone of the machine; "": unknown
 	Home func(user string) string // home directory of a user, "" being the owner; returns "" if unknown
 	Tags map[string]string        // tags of the members that should run the jobs; nil: any
+
+	Prefix string // of new names, such as the machine's name and a dash
+	Watch  bool   // the jobs stay with cron
 }
 
-// Jobs converts entries to jobs. taken contains the names already in use; Jobs adds those that it assigns.
+// Jobs converts entries to jobs, and sets the Job of each entry. taken contains the names already in use; Jobs adds
+// those that it assigns.
 func Jobs(entries []Entry, from Source, taken map[string]bool) (jobs []api.Job, problems []Problem) {
-	for i, name := range names(entries, from.Name, taken) {
+	convert := from.job
+	if from.Watch {
+		convert = from.watchedJob
+	}
+	for i, name := range from.names(entries, taken) {
 		e := &entries[i]
-		job, notes := from.job(name, e)
+		job, notes := convert(name, e)
+		if e.Job != "" && e.Job != name {
+			notes = append(notes, VarJob+"="+e.Job+" already names another line")
+		}
+		e.Job = ""
 		if _, err := job.ToDomain(orrery.ClusterConfig{}); err != nil {
 			problems = append(problems, Problem{Line: e.Line, Text: "is skipped: " + err.Error(), Lost: true})
 			continue
 		}
-		taken[name] = true
+		taken[name], e.Job = true, name
 		jobs = append(jobs, job)
 		for _, text := range notes {
 			problems = append(problems, Problem{Line: e.Line, Text: name + ": " + text})
@@ -145,17 +157,25 @@ var guarded = regexp.MustCompile(`^(?:\[|test|command -v|which)\s[^;|&]*(?:>&\d[
 // BeginsWithTest reports whether a command starts with a test, so that it fails when there is nothing to do.
 func BeginsWithTest(command string) bool { return guarded.MatchString(command) }
 
-// names assigns each entry a name that is not in taken. A name is stable as long as earlier lines do not
-// change.
-func names(entries []Entry, file string, taken map[string]bool) []string {
+// names assigns each entry a name that is not in taken. Watched entries keep theirs. Other names are stable as long
+// as earlier lines do not change.
+func (s Source) names(entries []Entry, taken map[string]bool) []string {
 	all, given := make([]string, len(entries)), map[string]bool{}
 	free := func(name string) bool { return !taken[name] && !given[name] }
 	for i, e := range entries {
-		name := nameOf(e.Command)
-		if file != "" && !strings.Contains(name, sanitize(file)) {
-			name = sanitize(file + "-" + name)
+		if e.Job != "" && free(e.Job) {
+			all[i], given[e.Job] = e.Job, true
 		}
-		if !free(name) {
+	}
+	for i, e := range entries {
+		if all[i] != "" {
+			continue
+		}
+		name := nameOf(e.Command)
+		if s.Name != "" && !strings.Contains(name, Sanitize(s.Name)) {
+			name = Sanitize(s.Name + "-" + name)
+		}
+		if name = s.Prefix + name; !free(name) {
 			name = distinct(name, e, free)
 		}
 		all[i], given[name] = name, true
@@ -167,7 +187,7 @@ func names(entries []Entry, file string, taken map[string]bool) []string {
 func distinct(name string, e Entry, free func(string) bool) string {
 	words := mainCommand(e.Command)
 	for _, word := range words[min(1, len(words)):] {
-		word = sanitize(strings.TrimLeft(word[strings.LastIndexByte(word, '/')+1:], "-"))
+		word = Sanitize(strings.TrimLeft(word[strings.LastIndexByte(word, '/')+1:], "-"))
 		if longer := name + "-" + word; word != "job" && !strings.Contains(name, word) && len(longer) <= maxNameLength && free(longer) {
 			return longer
 		}
@@ -197,7 +217,7 @@ func nameOf(command string) string {
 	default:
 		parts = append(parts, plainWords(args, 1)...)
 	}
-	return sanitize(strings.Join(parts, "-"))
+	return Sanitize(strings.Join(parts, "-"))
 }
 
 // interpreters run the script in their arguments.
@@ -337,8 +357,8 @@ const maxNameLength = 48
 // scriptExtension matches the file extension of a script.
 var scriptExtension = regexp.MustCompile(`\.(?:sh|py|pl|php|rb|js|jar|bash|cron)(-|$)`)
 
-// sanitize reduces a text to a valid job name.
-func sanitize(text string) string {
+// Sanitize reduces a text to a valid job name.
+func Sanitize(text string) string {
 	text = scriptExtension.ReplaceAllString(text, "$1")
 	text = strings.Map(func(c rune) rune {
 		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_' || c == '.' {

@@ -23,6 +23,7 @@ type Entry struct {
 	Input    string // the text after that %; "": no standard input
 	Comment  string // comment lines directly above
 	Env      []Variable
+	Job      string // name from ORRERY_JOB, or else from [Jobs]; "": none
 }
 
 // Problem is a line that cannot be converted, or that the user should check.
@@ -105,12 +106,15 @@ func (r *reader) read(n int, line string) {
 		r.addComment(n, strings.TrimSpace(strings.TrimLeft(text, "#")))
 		return
 	}
+	v, isVariable := variable(line)
 	comment := strings.Join(r.comment, " ")
-	r.comment = nil
+	if !v.watches() { // these stand between a command and its comment
+		r.comment = nil
+	}
 	if line == "" {
 		return
 	}
-	if v, ok := variable(line); ok {
+	if isVariable {
 		r.set(v)
 		return
 	}
@@ -181,7 +185,7 @@ func (r *reader) entry(line string) (e Entry, problem string) {
 	for i := range schedule {
 		schedule[i], line = cutWord(line)
 	}
-	e.Schedule, e.Env = strings.Join(schedule, " "), r.env
+	e.Schedule, e.Env, e.Job = strings.Join(schedule, " "), unwatched(r.env), valueOf(r.env, VarJob)
 	if r.system {
 		e.User, line = cutWord(line)
 	}
