@@ -384,6 +384,16 @@ func (v *OptionValues) Number(name string) int {
 	return readOption(v, name, OptionNumber, v.option(name).parseNumber)
 }
 
+// Decimal reads an OptionDecimal, from 0.01 to a million; 0 if it was not given.
+func (v *OptionValues) Decimal(name string) float64 {
+	return readOption(v, name, OptionDecimal, parseDecimal)
+}
+
+// Mounts reads an OptionMounts, each as SOURCE:TARGET[:OPTIONS].
+func (v *OptionValues) Mounts(name string) []string {
+	return readOption(v, name, OptionMounts, parseMounts)
+}
+
 // Word reads an OptionWord; "" if it was not given.
 func (v *OptionValues) Word(name string) string {
 	return readOption(v, name, OptionWord, v.option(name).parseWord)
@@ -474,7 +484,7 @@ func OptionValue(name string, value any) (string, error) {
 		return variablesText(value)
 	case OptionCommand:
 		return listText(value, func(words []string) string { return shellquote.Join(words...) })
-	case OptionCodes, OptionServers, OptionURL: // may be several
+	case OptionCodes, OptionServers, OptionURL, OptionMounts: // may be several
 		return listText(value, func(words []string) string { return strings.Join(words, ",") })
 	}
 	return compactJSON(value)

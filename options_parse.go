@@ -37,6 +37,8 @@ const (
 	OptionJSON
 	OptionCommand
 	OptionStatuses
+	OptionMounts
+	OptionDecimal
 )
 
 // optionForms describe the accepted values, by kind.
@@ -60,6 +62,8 @@ var optionForms = [...]string{
 	OptionJSON:      "JSON",
 	OptionCommand:   "command line, or a list of arguments",
 	OptionStatuses:  "comma-separated gRPC statuses, by name or number: OK, 5",
+	OptionMounts:    "comma-separated SOURCE:TARGET[:OPTIONS], or a list",
+	OptionDecimal:   "number such as 0.5",
 }
 
 // Form briefly describes the values that the option accepts.
@@ -113,6 +117,10 @@ func (o *Option) check(text string) error {
 		_, err = parseCodes(text)
 	case OptionStatuses:
 		_, err = parseStatuses(text)
+	case OptionMounts:
+		_, err = parseMounts(text)
+	case OptionDecimal:
+		_, err = parseDecimal(text)
 	case OptionHeaders:
 		_, err = parseHeaders(text)
 	case OptionVariables:

@@ -59,6 +59,7 @@ var executorSets = []*OptionSet{
 		{Name: "idempotencyKey", Kind: OptionWord, Words: []string{KeyOfAttempt, KeyOfExecution}, Default: KeyOfAttempt, About: "scope of the `Idempotency-Key` header; with `execution`, retries reuse the key, so the server can deduplicate them", Also: []string{"idempotency", "idempotency_key"}},
 		{Name: "debug", Kind: OptionSwitch, Default: "false", Was: "true", About: "include the request and the response headers in the output, without secrets"},
 	}, tlsOptions("tlsNoVerifyPeer"))},
+	dockerSet,
 	grpcSet,
 	{Name: ExecutorNATS, Call: true, About: "sends a message to a NATS subject", Options: slices.Concat([]Option{
 		{Name: "url", Kind: OptionServers, Schemes: []string{"nats", "tls", "ws", "wss"}, Required: true, About: "servers, such as nats://host:4222; the first that answers gets the message", Also: []string{"server", "servers", "address", "host"}},

@@ -49,6 +49,17 @@ func TestOptionsAreChecked(t *testing.T) {
 		want     string // a part of the error; "": none
 	}{
 		{"shell", map[string]string{"command": "date"}, ""},
+		{"docker", map[string]string{"image": "[::1]:5000/a/b_c:3.1@sha256:0f", "login": "secret://registry", "cpus": "0.5"}, ""},
+		{"docker", map[string]string{"image": `report:{{param "tag"}}`, "volumes": "/a b:/a:ro,z, cache:/cache\n/c:/c"}, ""},
+		{"docker", map[string]string{"command": "date"}, "image: missing"},
+		{"docker", map[string]string{"image": "https://example.com/report"}, "image: expected a name"},
+		{"docker", map[string]string{"image": "a/../b"}, "image: expected a name"},
+		{"docker", map[string]string{"image": "a", "login": "hunter2"}, "login: expected user:password"},
+		{"docker", map[string]string{"image": "a", "volumes": "./out:/out"}, "expected an absolute path"},
+		{"docker", map[string]string{"image": "a", "volumes": "/a:/a,ro"}, "expected an absolute path"},
+		{"docker", map[string]string{"image": "a", "volumes": `/{{param "dir"}}:/a`}, "cannot contain a parameter"},
+		{"docker", map[string]string{"image": "a", "cpus": "NaN"}, "expected a number from 0.01"},
+		{"docker", map[string]string{"image": "a", "command": "echo 'a"}, "cannot be split"},
 		{"shell", nil, "command: missing"},
 		{"shell", map[string]string{"command": " "}, "command: missing"},
 		{"shell", map[string]string{"comand": "date"}, `"comand": shell has no such option; did you mean command?`},
@@ -406,5 +417,15 @@ func TestVariablesAsPeopleWriteThem(t *testing.T) {
 		if got, _ := parseVariables(text); c.want != nil && !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", text, got, c.want)
 		}
+	}
+}
+
+func TestContainerOptions(t *testing.T) {
+	volumes, err := OptionValue("volumes", []any{"/a:/a:ro,z", "cache:/cache"})
+	if got := dockerSet.Read(map[string]string{"volumes": volumes}).Mounts("volumes"); err != nil || !slices.Equal(got, []string{"/a:/a:ro,z", "cache:/cache"}) {
+		t.Errorf("volumes: %q, %v", got, err)
+	}
+	if shown := RedactOptions(map[string]string{"login": "ci:hunter2"}); shown["login"] != Redacted {
+		t.Errorf("login is shown as %q", shown["login"])
 	}
 }

@@ -270,7 +270,7 @@ func NeedsShellWith(command string, params []string) (operator string, ok bool) 
 // free text can.
 func (j Job) warnSecondShell() []string {
 	free := slices.DeleteFunc(j.Params.Names(), func(name string) bool { return j.Params[name].Type != ParamText || j.Params[name].Choices != nil })
-	if len(free) == 0 || j.Executor != ExecutorShell {
+	if len(free) == 0 || j.Executor != ExecutorShell && j.Executor != ExecutorDocker {
 		return nil
 	}
 	reader, interpreter := "", "" // of the rest of this command; of the word after a script option

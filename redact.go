@@ -103,7 +103,7 @@ func redactOption(name, value string) string {
 		return redactPairs(value, parseVariables, variablesText, redactVariable)
 	case kind == OptionHeaders:
 		return redactPairs(value, parseHeaders, headersText, RedactNamed)
-	case slices.Contains(contents, name), name == optionUUID, LooksSecret(name) && kind != OptionPath && kind != OptionSwitch:
+	case slices.Contains(contents, name), name == optionUUID, name == "login", LooksSecret(name) && kind != OptionPath && kind != OptionSwitch:
 		return hide(value)
 	case kind == OptionURL && isList.MatchString(value):
 		return mapParts(value, RedactURL)

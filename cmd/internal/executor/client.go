@@ -1,4 +1,4 @@
-// Package executor runs attempts: shell commands, plugins and calls to other servers. Attempts
+// Package executor runs attempts: shell commands, containers, plugins and calls to other servers. Attempts
 // belong to a supervisor process, which the agent starts and controls through a socket in its data
 // directory. The supervisor outlives the agent, so attempts survive its crashes, hangs and upgrades.
 //
@@ -10,6 +10,7 @@
 //	executor      the agent's client of its supervisors
 //	supervisor    the process that owns attempts: timeouts, lease, journal
 //	call          the http, grpc, kafka, nats and rabbitmq executors
+//	docker        the docker executor
 //	shell         the shell executor and plugins: process groups and cgroups
 //	processor     the log, syslog and fluent processors
 //	task          what an executor implements, and the output and identity of an attempt
@@ -38,6 +39,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/call"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/docker"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
@@ -63,6 +65,10 @@ type Options struct {
 	//
 	// Files named by attempts are read and written with that user's permissions.
 	RunAs string
+
+	// Docker is the socket of Docker or Podman, such as unix:///run/docker.sock; "": no containers.
+	// Open checks only its form, as the engine may start later.
+	Docker string
 
 	// JobEnv names additional variables of the agent that jobs inherit. NAME* matches a prefix.
 	JobEnv []string
@@ -90,8 +96,11 @@ func Kinds(o Options) []string {
 	if !o.DisableShell {
 		kinds = append(kinds, orrery.ExecutorShell)
 	}
+	if o.Docker != "" {
+		kinds = append(kinds, orrery.ExecutorDocker)
+	}
 	for _, name := range plugin.Names(o.Plugins, plugin.Executor) {
-		if set, ok := orrery.ExecutorOptions(name); !ok || set.Later || set.Plugin { // Dkron includes plugins for some of ours
+		if name != orrery.ExecutorShell && !slices.Contains(kinds, name) { // Dkron includes plugins for some of ours
 			kinds = append(kinds, name)
 		}
 	}
@@ -102,7 +111,7 @@ func (o Options) settings() *supervisorpb.Settings {
 	return &supervisorpb.Settings{
 		DisableShell: o.DisableShell, DisableSu: o.DisableSu,
 		SpoolAttemptBytes: o.Spool.Attempt, SpoolMaxBytes: o.Spool.Total, SpoolMaxAgeNs: int64(o.Spool.Age),
-		RunAs: o.RunAs, PluginDirs: o.Plugins, Member: o.Member, JobEnv: o.JobEnv,
+		RunAs: o.RunAs, PluginDirs: o.Plugins, Member: o.Member, JobEnv: o.JobEnv, Docker: o.Docker,
 	}
 }
 
@@ -179,6 +188,9 @@ func open(ctx context.Context, cfg Config, find func(c *Client, ctx context.Cont
 	c.forwarder = processor.NewForwarder(cfg.Log, c.spool, cfg.Options.RunAs)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	err := platform.CheckRunAs(cfg.Options.RunAs)
+	if err == nil && cfg.Options.Docker != "" {
+		_, err = docker.Socket(cfg.Options.Docker)
+	}
 	if err == nil {
 		c.peers, err = find(c, ctx)
 	}

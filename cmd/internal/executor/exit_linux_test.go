@@ -208,8 +208,9 @@ func TestKilledLeftoversAreListed(t *testing.T) {
 	r := m.run(shellOf(1, map[string]string{"command": line}))
 	pid := readPID(t, pids)
 	waitGone(t, pid)
-	want := fmt.Sprintf("orrery: ended with the job: server (pid %d)", pid)
-	if !r.Succeeded || !strings.Contains(string(r.Output), want) || !strings.HasSuffix(string(r.Output), "set keep_children: true to keep them running\n") {
+	want := fmt.Sprintf("server (pid %d)", pid)
+	_, listed, _ := strings.Cut(string(r.Output), "orrery: ended with the job: ")
+	if !r.Succeeded || !strings.Contains(listed, want) || !strings.HasSuffix(string(r.Output), "set keep_children: true to keep them running\n") {
 		t.Errorf("%+v: %q, want %q", r, r.Output, want)
 	}
 }

@@ -134,7 +134,7 @@ func TestInvalidJobs(t *testing.T) {
 		"a payload":            {job("a", "true", `"notify":{"after":{"url":"http://x","payload":"{{.Nothing}}"}}`), 400, "Job validation failed: notify.after.payload"},
 		"a schedule":           {job("a", "true", `"schedule":"sometimes"`), 400, `schedule "sometimes"`},
 		"a concurrency":        {job("a", "true", `"concurrency":"deny"`), 400, `Job validation failed: concurrency "deny": expected allow or forbid`},
-		"an executor":          {`{"name":"a","schedule":"@daily","executor":"magic"}`, 400, `Job validation failed: executor "magic": no member offers it: expected elsewhere, gcppubsub, grpc, http, kafka, nats, rabbitmq, shell`},
+		"an executor":          {`{"name":"a","schedule":"@daily","executor":"magic"}`, 400, `Job validation failed: executor "magic": no member offers it: expected docker, elsewhere, gcppubsub, grpc, http, kafka, nats, rabbitmq, shell`},
 		"an executor, nearly":  {`{"name":"a","schedule":"@daily","executor":"shel"}`, 400, `Job validation failed: executor "shel": no member offers it; did you mean shell?`},
 		"no command":           {`{"name":"a","schedule":"@daily","executor":"shell"}`, 400, "Job validation failed: executor_config: command: missing"},
 		"an option":            {`{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"comand":"date"}}`, 400, `executor_config: "comand": shell has no such option; did you mean command?`},

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,8 +17,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/kballard/go-shellquote"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
@@ -30,9 +27,7 @@ import (
 
 // command contains the parsed options of a shell attempt.
 type command struct {
-	args     []string // the program first, by name or path
-	shell    bool     // args run a shell that reads the command
-	operator string   // the shell syntax that made a shell necessary; "": the job asked for one
+	task.Command
 	env      []orrery.Pair
 	cwd      string // "": where the supervisor is
 	su       string // user, or user:group; "": the supervisor's
@@ -58,66 +53,40 @@ func parseCommand(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (c command
 		env: o.Variables("env"), cwd: o.Text("cwd"), su: o.Text("su"), payload: o.Bytes("payload"),
 		timeout: o.Duration("timeout"), memLimit: o.Size("mem_limit"), keep: o.Switch("keep_children"),
 	}
-	if err := c.parse(o.Text("command"), o.Shell("shell"), o.Has("shell"), slices.Collect(maps.Keys(run.GetParams().GetPlain()))); err != nil {
+	if c.Command, err = task.ReadCommand(run, o); err != nil {
 		return c, err
 	}
 	return c, o.Err()
-}
-
-// parse converts the command to arguments: a call of its shell, or its split words.
-func (c *command) parse(text, shell string, explicit bool, params []string) error {
-	text = strings.TrimRight(strings.ReplaceAll(text, "\r\n", "\n"), "\r")
-	if strings.TrimSpace(text) == "" {
-		return orrery.Invalidf("command: missing")
-	}
-	if !explicit {
-		if operator, ok := orrery.NeedsShellWith(text, params); ok {
-			shell, c.operator = orrery.DefaultShell, operator
-		}
-	}
-	if c.shell = shell != ""; c.shell {
-		c.args = []string{shell, "-c", text}
-		return nil
-	}
-	args, err := shellquote.Split(text)
-	if err != nil {
-		return orrery.Invalidf("command: %v: check its quotes and escapes", err)
-	}
-	if len(args) == 0 || args[0] == "" {
-		return orrery.Invalidf("command: missing")
-	}
-	c.args = args
-	return nil
 }
 
 // newCmd returns a job's process, set up as by cron.
 func newCmd(c command, u platform.User, run *orrerypb.RunAttempt, s *supervisorpb.Settings) (*exec.Cmd, error) {
 	env := baseEnvironment(u, s.GetJobEnv())
 	for _, v := range task.Environment(run) {
-		env.set(v.Name, v.Value)
+		env.Set(v.Name, v.Value)
 	}
 	for _, v := range c.env {
-		env.define(v)
+		define(env, v)
 	}
 	if c.results != "" {
-		env.set(orrery.ResultsVariable, string(c.results))
+		env.Set(orrery.ResultsVariable, string(c.results))
 	}
 	dir := u.DefaultDir()
 	if c.cwd != "" {
 		dir = c.cwd
 		if rest, ok := strings.CutPrefix(dir, "~"); ok && (rest == "" || rest[0] == '/') {
-			dir = env.get("HOME") + rest
+			dir = env.Get("HOME") + rest
 		}
 		dir, _ = filepath.Abs(dir) // fails without a working directory; so will the start
 	}
 	if dir != "" {
-		env.set("PWD", dir)
+		env.Set("PWD", dir)
 	}
-	path, err := findProgram(c.args[0], dir, env.get("PATH"))
+	path, err := findProgram(c.Args[0], dir, env.Get("PATH"))
 	if err != nil {
 		return nil, err
 	}
-	return &exec.Cmd{Path: path, Args: c.args, Env: env.lines, Dir: dir, SysProcAttr: &syscall.SysProcAttr{
+	return &exec.Cmd{Path: path, Args: c.Args, Env: env.Lines, Dir: dir, SysProcAttr: &syscall.SysProcAttr{
 		Setpgid: true, Credential: u.Credential,
 	}}, nil
 }
@@ -147,55 +116,29 @@ const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 
 // baseEnvironment returns the variables that cron would set, and those that jobs inherit. more is
 // the job-env setting.
-func baseEnvironment(u platform.User, more []string) *variables {
-	env := &variables{}
+func baseEnvironment(u platform.User, more []string) *task.Variables {
+	env := &task.Variables{}
 	for _, line := range os.Environ() {
 		if name, value, _ := strings.Cut(line, "="); isInherited(name, value, more) {
-			env.set(name, value)
+			env.Set(name, value)
 		}
 	}
 	for _, v := range []orrery.Pair{{Name: "HOME", Value: u.Home}, {Name: "LOGNAME", Value: u.Name}, {Name: "USER", Value: u.Name}, {Name: "SHELL", Value: orrery.DefaultShell}} {
-		if u.Credential != nil || env.get(v.Name) == "" {
-			env.set(v.Name, v.Value)
+		if u.Credential != nil || env.Get(v.Name) == "" {
+			env.Set(v.Name, v.Value)
 		}
 	}
-	env.set("PATH", cmp.Or(env.get("PATH"), defaultPath))
+	env.Set("PATH", cmp.Or(env.Get("PATH"), defaultPath))
 	return env
-}
-
-// variables builds an environment.
-type variables struct {
-	lines []string
-	index map[string]int
-}
-
-func (v *variables) get(name string) string {
-	i, ok := v.index[name]
-	if !ok {
-		return ""
-	}
-	return v.lines[i][len(name)+1:]
-}
-
-func (v *variables) set(name, value string) {
-	if v.index == nil {
-		v.index = map[string]int{}
-	}
-	i, ok := v.index[name]
-	if !ok {
-		i = len(v.lines)
-		v.index[name], v.lines = i, append(v.lines, "")
-	}
-	v.lines[i] = name + "=" + value
 }
 
 var reference = regexp.MustCompile(`\$(\w+|\{\w+\})`)
 
 // define sets a job's variable. A reference to itself in its value is replaced by the previous
 // value, as in PATH=/opt/bin:$PATH; everything else is literal.
-func (v *variables) define(p orrery.Pair) {
-	before := v.get(p.Name)
-	v.set(p.Name, reference.ReplaceAllStringFunc(p.Value, func(r string) string {
+func define(v *task.Variables, p orrery.Pair) {
+	before := v.Get(p.Name)
+	v.Set(p.Name, reference.ReplaceAllStringFunc(p.Value, func(r string) string {
 		if strings.Trim(r, "${}") == p.Name {
 			return before
 		}
@@ -287,13 +230,13 @@ func startError(cmd *exec.Cmd, u platform.User, c command, err error) error {
 	if errors.Is(err, syscall.EPERM) && u.Credential != nil {
 		return orrery.Invalidf("the agent cannot run it as %s: that needs root, or CAP_SETUID and CAP_SETGID", u.Name)
 	}
-	if c.shell && errors.Is(err, fs.ErrNotExist) {
-		if c.operator != "" {
-			return orrery.Invalidf("command: needs a shell for %s, and %s does not exist on this member", c.operator, cmd.Path)
+	if c.Shell && errors.Is(err, fs.ErrNotExist) {
+		if c.Operator != "" {
+			return orrery.Invalidf("command: needs a shell for %s, and %s does not exist on this member", c.Operator, cmd.Path)
 		}
 		return orrery.Invalidf("shell %q does not exist on this member", cmd.Path)
 	}
-	return fmt.Errorf("command %q: %w%s", c.args[0], cause(err), startHint(cmd, u, err))
+	return fmt.Errorf("command %q: %w%s", c.Args[0], cause(err), startHint(cmd, u, err))
 }
 
 // startHint explains a system error about a program.

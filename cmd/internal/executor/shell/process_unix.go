@@ -264,7 +264,7 @@ func (p *pipes) closeParent() {
 func (p *pipes) run(out *task.Output, payload []byte) <-chan struct{} {
 	var readers sync.WaitGroup
 	for i, stream := range []spool.Stream{spool.Stdout, spool.Stderr} {
-		readers.Go(func() { _, _ = io.Copy(streamWriter{out, stream}, onlyReader{p.parent[i]}) })
+		readers.Go(func() { _, _ = io.Copy(out.Writer(stream), onlyReader{p.parent[i]}) })
 	}
 	if payload != nil {
 		go func() {
@@ -345,16 +345,6 @@ func (r *reaper) discard(f *os.File) {
 	if g, err := r.start(cmd); err == nil {
 		r.forget(g)
 	}
-}
-
-type streamWriter struct {
-	out    *task.Output
-	stream spool.Stream
-}
-
-func (w streamWriter) Write(p []byte) (int, error) {
-	w.out.Write(w.stream, p)
-	return len(p), nil
 }
 
 // onlyReader prevents io.Copy from passing the file to the kernel.

@@ -4,7 +4,6 @@ package shell
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 )
@@ -55,30 +53,25 @@ func (r *resultFolders) remove() {
 // link, so it is only opened with the permissions of the job's user.
 type resultsFile string
 
-// take reads and removes the file. Secrets are masked, since results are stored and shown like output.
+// take reads and removes the file.
 func (r resultsFile) take(u platform.User, masks task.Masks) (map[string]string, error) {
 	if _, err := os.Lstat(string(r)); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, nil
 	}
-	var content []byte
-	err := u.Do(func() error {
+	var f *os.File
+	err := u.Do(func() (err error) {
 		defer os.Remove(string(r))
-		f, err := os.OpenFile(string(r), os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would block
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
-			return errors.New("not a regular file")
-		}
-		content, err = io.ReadAll(io.LimitReader(f, orrery.MaxValueBytes+1))
+		f, err = os.OpenFile(string(r), os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would block
 		return err
 	})
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, orrery.Invalidf("results: read $%s: %v", orrery.ResultsVariable, cause(err))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
 	}
-	if len(content) <= orrery.MaxValueBytes { // otherwise it is cut, and masking could make it seem to fit
-		content = []byte(masks.Apply(string(content)))
+	if err == nil {
+		defer f.Close()
+		if info, statErr := f.Stat(); statErr != nil || !info.Mode().IsRegular() {
+			err = errors.New("not a regular file")
+		}
 	}
-	return orrery.ParseResults(content)
+	return masks.Results(f, cause(err))
 }

@@ -193,7 +193,7 @@ func (sh *Executor) run(fence orrery.Fence, cmd *exec.Cmd, u platform.User, c co
 		select {
 		case status := <-j.group.exited:
 			left = j.cleanUp()
-			e = task.Exit{Code: exitCode(status), Message: cmp.Or(j.reason(), describeExit(status, c.shell))}
+			e = task.Exit{Code: exitCode(status), Message: cmp.Or(j.reason(), describeExit(status, c.Shell))}
 		case <-j.unkillable:
 			j.reaper.each(func(m platform.Process) {
 				if m.PGID == j.group.pgid {
@@ -403,7 +403,7 @@ func (sh *Executor) PlanPlugin(kind plugin.Kind, path string, call plugin.Call, 
 	if err != nil {
 		return task.Plan{}, err
 	}
-	p, err := sh.planCommand(command{args: []string{self, "plugin", string(kind), path}, payload: request, detached: kind == plugin.Processor}, run, settings)
+	p, err := sh.planCommand(command{Command: task.Command{Args: []string{self, "plugin", string(kind), path}}, payload: request, detached: kind == plugin.Processor}, run, settings)
 	if err != nil {
 		return task.Plan{}, err
 	}

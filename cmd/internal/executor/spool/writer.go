@@ -132,6 +132,30 @@ func (d *Dir) Writer(a orrery.AttemptID) *Writer {
 	return &Writer{dir: d, attempt: a, limit: d.limits.Attempt}
 }
 
+// Resume returns a writer that continues the output of an attempt whose supervisor died, after
+// calling each for its records.
+func (d *Dir) Resume(a orrery.AttemptID, each func(Record)) *Writer {
+	w := d.Writer(a)
+	f, err := os.OpenFile(file(d.path, a), os.O_WRONLY, 0)
+	if err != nil {
+		return w // nothing was written
+	}
+	write(f)
+	_, _, _ = d.Reader().read(a, Any, 0, func(r Record) error {
+		each(r)
+		w.size = r.Next
+		return nil
+	})
+	w.file, w.err = f, f.Truncate(w.size) // without a torn record, or the last one
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if i := slices.IndexFunc(d.old, func(c closed) bool { return c.name == a.String() }); i >= 0 {
+		d.total -= d.old[i].cost // Close counts it
+		d.old = slices.Delete(d.old, i, i+1)
+	}
+	return w
+}
+
 // Write stores p, or drops it beyond the limit and after disk errors. Lost output never affects
 // a job.
 func (w *Writer) Write(stream Stream, p []byte) {

@@ -49,7 +49,7 @@ const (
 func SpoolDir(dataDir string) string { return filepath.Join(dataDir, "spool") }
 
 // journal stores what the next supervisor needs: the results of attempts that the agent has not
-// forgotten yet, and the process groups of others. It is a sequence of records, each with its
+// forgotten yet, and the process groups or the state of others. It is a sequence of records, each with its
 // length and checksum, and is rewritten when most of them are obsolete.
 //
 // Results are synced before recordEnd returns; concurrent ones share a sync. The rest is only
@@ -58,9 +58,10 @@ type journal struct {
 	path string
 
 	// Found when the journal was opened.
-	found    []*supervisorpb.Held  // by fence
-	previous *supervisorpb.Life    // of the previous supervisor; nil: there was none
-	groups   []*supervisorpb.Group // of attempts without a recorded end
+	found    []*supervisorpb.Held     // by fence
+	previous *supervisorpb.Life       // of the previous supervisor; nil: there was none
+	groups   []*supervisorpb.Group    // of attempts without a recorded end
+	detached []*supervisorpb.Detached // those whose result has no time have not ended
 
 	mu            sync.Mutex
 	file          *os.File
@@ -78,6 +79,8 @@ type journal struct {
 type fenceRecords struct {
 	ended *supervisorpb.Note
 	group *supervisorpb.Note // started after the end
+
+	detached *supervisorpb.Note // stays until the fence is forgotten
 }
 
 // maxRecord is far above the size of any attempt with its result.
@@ -98,7 +101,10 @@ func openJournal(path string, now *supervisorpb.Life) (*journal, error) {
 	}
 	for _, fence := range slices.Sorted(maps.Keys(j.records)) {
 		if ended := j.records[fence].ended; ended != nil {
-			if result := ended.GetEnded().GetEnded(); result.GetFinishedNs() == 0 {
+			result := ended.GetEnded().GetEnded()
+			if d := j.records[fence].detached; d != nil {
+				j.detached = append(j.detached, d.GetDetached())
+			} else if result.GetFinishedNs() == 0 {
 				result.FinishedNs = wire.Nanos(time.Now())
 			}
 			j.found = append(j.found, ended.GetEnded())
@@ -136,13 +142,20 @@ func (j *journal) read() error {
 func (j *journal) apply(record *supervisorpb.Note) {
 	switch body := record.GetBody().(type) {
 	case *supervisorpb.Note_Group:
-		fence := orrery.Fence(body.Group.GetFence())
-		j.records[fence] = fenceRecords{ended: j.records[fence].ended, group: record}
+		j.change(orrery.Fence(body.Group.GetFence()), func(r *fenceRecords) { r.group = record })
 	case *supervisorpb.Note_Ended:
-		j.records[FenceOf(body.Ended)] = fenceRecords{ended: record}
+		j.change(FenceOf(body.Ended), func(r *fenceRecords) { r.ended, r.group = record, nil })
+	case *supervisorpb.Note_Detached:
+		j.change(orrery.Fence(body.Detached.GetFence()), func(r *fenceRecords) { r.detached = record })
 	case *supervisorpb.Note_Forget:
 		delete(j.records, orrery.Fence(body.Forget.GetFence()))
 	}
+}
+
+func (j *journal) change(fence orrery.Fence, f func(*fenceRecords)) {
+	r := j.records[fence]
+	f(&r)
+	j.records[fence] = r
 }
 
 func readRecord(r io.Reader) (*supervisorpb.Note, error) {
@@ -184,7 +197,7 @@ func (j *journal) reset() error {
 		if n.ended == nil {
 			delete(j.records, fence)
 		} else {
-			j.records[fence] = fenceRecords{ended: n.ended}
+			j.records[fence] = fenceRecords{ended: n.ended, detached: n.detached}
 		}
 	}
 	return j.rewrite()
@@ -200,12 +213,16 @@ func (j *journal) renew() error {
 // rewrite replaces the file with one that only has current records. On an error the old one
 // stays.
 func (j *journal) rewrite() error {
-	b, err := appendRecord(nil, &supervisorpb.Note{Body: &supervisorpb.Note_Life{Life: j.current}})
+	all := []*supervisorpb.Note{{Body: &supervisorpb.Note_Life{Life: j.current}}}
 	for _, fence := range slices.Sorted(maps.Keys(j.records)) {
-		for _, record := range []*supervisorpb.Note{j.records[fence].ended, j.records[fence].group} {
-			if err == nil && record != nil {
-				b, err = appendRecord(b, record)
-			}
+		r := j.records[fence]
+		all = append(all, r.ended, r.group, r.detached)
+	}
+	var b []byte
+	var err error
+	for _, record := range all {
+		if err == nil && record != nil {
+			b, err = appendRecord(b, record)
 		}
 	}
 	if err != nil {
@@ -267,6 +284,17 @@ func (j *journal) recordStart(run *orrerypb.RunAttempt) error {
 	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Ended{Ended: Lost(run)}})
 }
 
+// recordDetached records the state of a detached attempt. Its first one is synced soon, since it must
+// be cleaned up even after a power loss. Syncs also compact the file.
+func (j *journal) recordDetached(d *supervisorpb.Detached) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.records[orrery.Fence(d.GetFence())].detached == nil || j.size > rewriteAt {
+		j.syncSoon()
+	}
+	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Detached{Detached: d}})
+}
+
 // Lost returns the result of an attempt whose supervisor died.
 func Lost(run *orrerypb.RunAttempt) *supervisorpb.Held {
 	return &supervisorpb.Held{Run: run, Ended: wire.FromResult(orrery.Result{
@@ -288,14 +316,20 @@ func (j *journal) recordEnd(h *supervisorpb.Held) error {
 		j.mu.Unlock()
 		return err
 	}
+	done := j.syncSoon()
+	j.mu.Unlock()
+	return <-done
+}
+
+// syncSoon schedules a sync, and returns where its result will be sent. mu must be held.
+func (j *journal) syncSoon() <-chan error {
 	done := make(chan error, 1)
 	j.waiting = append(j.waiting, done)
 	if !j.syncing {
 		j.syncing = true
 		go j.sync()
 	}
-	j.mu.Unlock()
-	return <-done
+	return done
 }
 
 // syncInterval is the shortest time between two syncs. Results are less urgent than due times:

@@ -141,6 +141,9 @@ func createIn(dir, name string) (*os.File, error) {
 func (s *Supervisor) planPlugin(run *orrerypb.RunAttempt, settings *supervisorpb.Settings) (task.Plan, error) {
 	name := run.GetExecutor()
 	path := plugin.Find(settings.GetPluginDirs(), plugin.Executor, name)
+	if path == "" && name == orrery.ExecutorDocker {
+		return task.Plan{}, orrery.Invalidf("executor docker is not enabled on this member: set docker to the socket of Docker or Podman")
+	}
 	if path == "" || s.planPluginCall == nil {
 		text := "expected one of " + strings.Join(slices.Sorted(maps.Keys(s.executors)), ", ")
 		if dirs := settings.GetPluginDirs(); s.planPluginCall != nil && len(dirs) > 0 {
@@ -202,7 +205,7 @@ func (s *Supervisor) callProcessor(p *process, proc processor.Config, output []b
 	if err != nil {
 		return nil, err
 	}
-	out, ended := task.TailOnly(p.out.Masks), make(chan task.Exit, 1)
+	out, ended := task.TailOnly(p.out.Secrets), make(chan task.Exit, 1)
 	out.Closed = make(chan struct{})
 	t, err := plan.Start(out, func(e task.Exit) { ended <- e })
 	if err != nil {

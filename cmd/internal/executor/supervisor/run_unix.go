@@ -22,6 +22,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/call"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/docker"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/shell"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
@@ -125,10 +126,13 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 	}
 	executors := call.Executors()
 	executors[orrery.ExecutorShell] = sh.Plan
+	executors[orrery.ExecutorDocker] = docker.Plan
 	s := newSupervisor(o.Release, log, executors, j, output, cmp.Or(o.Idle, defaultIdle))
 	s.survivors, s.planPluginCall = survivors, sh.PlanPlugin
 	s.processorTimeout = cmp.Or(o.ProcessorTimeout, s.processorTimeout)
 	s.onUnrecorded = func() { ForgetAgents(o.Dir) }
+	kernel, _, _ := strings.Cut(j.current.GetMachine(), "/") // the rest changes if the supervisor's own container restarts
+	s.resume(docker.Resume, !sameBoot(kernel, j.previous.GetMachine()))
 	return s, sh, nil
 }
 

@@ -12,6 +12,8 @@
 // rest of their process groups before it answers agents. For the same reason, the agent kills a
 // supervisor that is suspended or hangs. The attempts are reported with reason `restarted`: the
 // leader counts them as lost, and on_lost decides what follows.
+//
+// Containers are the exception: they are detached, and the next supervisor takes them over.
 package supervisor
 
 import (
@@ -60,6 +62,8 @@ type process struct {
 
 	step       step
 	reason     orrery.Reason // why it is being terminated; the first reason counts
+	stopped    time.Time     // since when
+	cleanUp    func() error  // see task.Plan; nil: it is not detached
 	out        *task.Output
 	task       task.Task     // set once running
 	started    chan struct{} // closed when task is set
@@ -234,8 +238,9 @@ func (s *Supervisor) launch(p *process) {
 	case err != nil:
 		s.end(p, orrery.ReasonStartFailed, task.Exit{Code: task.ExitNotStarted, Message: err.Error()})
 	default:
-		p.step = starting
+		p.step, p.timeout, p.cleanUp = starting, shorter(p.timeout, plan.Timeout), plan.CleanUp
 		p.result.Started = time.Now().Round(0)
+		s.recordChange(p)
 	}
 	proceed := p.step == starting
 	s.mu.Unlock()
@@ -250,8 +255,12 @@ func (s *Supervisor) launch(p *process) {
 	t, err := plan.Start(p.out, func(e task.Exit) { s.exited(p, e) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.started(p, t, err, 0)
+}
+
+// started handles the outcome of a plan's Start. elapsed is the part of p's timeout that has passed.
+func (s *Supervisor) started(p *process, t task.Task, err error, elapsed time.Duration) {
 	if err != nil {
-		p.result.Started = time.Time{}
 		s.end(p, orrery.ReasonStartFailed, task.Exit{Code: task.ExitNotStarted, Message: err.Error()})
 		return
 	}
@@ -263,8 +272,8 @@ func (s *Supervisor) launch(p *process) {
 	if reason := p.reason; reason != "" {
 		s.term(p, reason)
 	}
-	if p.timeout = shorter(p.timeout, plan.Timeout); p.timeout > 0 {
-		p.timers = append(p.timers, time.AfterFunc(p.timeout, func() { s.timedOut(p) }))
+	if p.timeout > 0 {
+		p.timers = append(p.timers, time.AfterFunc(p.timeout-elapsed, func() { s.timedOut(p) }))
 	}
 	s.enforceLease(p)
 }
@@ -273,7 +282,7 @@ func (s *Supervisor) launch(p *process) {
 // parameters: run is reported and recorded without them.
 func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	kind := s.executors[p.run.GetExecutor()]
-	if kind == nil {
+	if kind == nil || p.run.GetExecutor() == orrery.ExecutorDocker && p.settings.GetDocker() == "" { // a plugin may have that name
 		kind = s.planPlugin
 	}
 	if _, err := processor.Parse(p.run.GetProcessors(), p.settings); err != nil {
@@ -330,8 +339,9 @@ func (s *Supervisor) stop(p *process, reason orrery.Reason) {
 func (s *Supervisor) term(p *process, reason orrery.Reason) {
 	p.reason = ""
 	if p.task.Term() {
-		p.reason = reason
+		p.reason, p.stopped = reason, cmp.Or(p.stopped, time.Now().Round(0))
 		p.timers = append(p.timers, time.AfterFunc(p.grace, p.task.Kill))
+		s.recordChange(p)
 	}
 }
 
@@ -340,18 +350,19 @@ func (s *Supervisor) term(p *process, reason orrery.Reason) {
 func (s *Supervisor) setLease(until time.Duration) {
 	earlier := until < s.leaseEnd
 	s.leaseEnd = until
-	if !earlier {
-		return // the existing checks will notice the extension
-	}
 	for _, fence := range s.fences() {
-		s.enforceLease(s.processes[fence])
+		s.recordChange(s.processes[fence])
+		if earlier { // the existing checks will notice an extension
+			s.enforceLease(s.processes[fence])
+		}
 	}
 }
 
 // setLeased changes whether the lease ends a process.
 func (s *Supervisor) setLeased(fence orrery.Fence, leased bool) {
-	if p := s.processes[fence]; p != nil {
+	if p := s.processes[fence]; p != nil && p.leased != leased {
 		p.leased = leased
+		s.recordChange(p)
 		s.enforceLease(p)
 	}
 }
@@ -389,15 +400,17 @@ func (s *Supervisor) enforceLease(p *process) {
 const exitForced = 128 + 15
 
 // exited handles the exit of a started process. If it was terminated, the reason for that counts,
-// whatever its exit code.
+// whatever its exit code, unless it turns out to have ended before.
 func (s *Supervisor) exited(p *process, e task.Exit) {
 	<-p.started
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case p.reason != "":
+	case p.reason != "" && (e.At.IsZero() || e.At.After(p.stopped)):
 		e.Code = cmp.Or(e.Code, exitForced)
 		s.end(p, p.reason, e)
+	case e.Reason != "":
+		s.end(p, e.Reason, e)
 	case e.Code == 0 && e.BadResults != nil:
 		s.end(p, orrery.ReasonResults, task.Exit{Message: e.BadResults.Error()})
 	case e.Code == 0:
@@ -416,6 +429,12 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	p.result.Reason, p.result.ExitCode, p.result.Results = reason, e.Code, e.Results
 	p.result.Succeeded = reason == orrery.ReasonNone
 	p.result.Finished = time.Now().Round(0)
+	if e.At.After(p.result.Started) {
+		p.result.Finished = e.At
+	}
+	if reason == orrery.ReasonStartFailed {
+		p.result.Started = time.Time{}
+	}
 	p.failure = p.failureLine(reason, e)
 	go s.finalize(p)
 }
@@ -432,10 +451,13 @@ func (s *Supervisor) finalize(p *process) {
 	p.setOutput(p.out.Tail, truncated)
 	s.runProcessors(p, truncated)
 	s.recordEnd(p)
+	if p.cleanUp != nil {
+		s.cleanUp(p, p.cleanUp)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p.step = ended
-	p.out, p.task, p.timers, p.secrets = nil, nil, nil, nil
+	p.out, p.task, p.timers, p.secrets, p.cleanUp = nil, nil, nil, nil, nil
 	s.report(p.fence)
 	s.checkIdle()
 }
@@ -555,6 +577,8 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 		return ""
 	case orrery.ReasonExit, orrery.ReasonStartFailed, orrery.ReasonResults:
 		line = cmp.Or(e.Message, fmt.Sprintf("exit status %d", e.Code))
+	case e.Reason:
+		line = e.Message
 	case orrery.ReasonTimeout:
 		line = end + " after its timeout of " + text.FormatDuration(p.timeout)
 		if e.Step != "" {

@@ -238,3 +238,42 @@ func TestFailureLine(t *testing.T) {
 		seen = append(seen, text)
 	}
 }
+
+// The next supervisor continues a detached attempt with the rest of its timeout, unless the machine has rebooted.
+func TestDetachedAttemptIsResumed(t *testing.T) {
+	for rebooted, want := range map[bool][2]orrery.Reason{false: {"runs", orrery.ReasonTimeout}, true: {orrery.ReasonRestarted, orrery.ReasonRestarted}} {
+		synctest.Test(t, func(t *testing.T) {
+			var cleanUps atomic.Int32
+			detached := func(*orrerypb.RunAttempt, *supervisorpb.Settings) (task.Plan, error) {
+				return task.Plan{CleanUp: func() error { cleanUps.Add(1); return nil }, Start: func(_ *task.Output, ended func(task.Exit)) (task.Task, error) {
+					return &fakeProcess{exitsOnTerm: true, ended: ended}, nil
+				}}, nil
+			}
+			b := newBubble(t)
+			b.executors["detached"] = detached
+			b.order(func() { b.setLease(time.Hour) })
+			b.run(1, "detached", time.Minute, time.Second)
+			time.Sleep(40 * time.Second)
+			next := func() {
+				b.order(func() { b.processes[1].step = ended }) // as if it had died: its timers do nothing
+				j := reopen(t, b.journal.path)
+				t.Cleanup(j.close)
+				s := newSupervisor("r1", b.log, nil, j, b.spool, time.Hour)
+				s.boot = b.boot
+				s.resume(detached, rebooted)
+				b = &bubble{Supervisor: s}
+			}
+			next()
+			first := b.reason(1)
+			time.Sleep(20 * time.Second)
+			if got := [2]orrery.Reason{first, b.reason(1)}; got != want || cleanUps.Load() != 1 {
+				t.Errorf("rebooted %v: %q, want %q; %d clean-ups", rebooted, got, want, cleanUps.Load())
+			}
+			next() // the result stays, and the clean-up is repeated until it is forgotten
+			if got := b.reason(1); got != want[1] || cleanUps.Load() != 2 {
+				t.Errorf("rebooted %v: then %q; %d clean-ups", rebooted, got, cleanUps.Load())
+			}
+			b.over()
+		})
+	}
+}

@@ -470,6 +470,7 @@ type Settings struct {
 	PluginDirs        []string               `protobuf:"bytes,7,rep,name=plugin_dirs,json=pluginDirs,proto3" json:"plugin_dirs,omitempty"` // searched in order
 	Member            string                 `protobuf:"bytes,8,opt,name=member,proto3" json:"member,omitempty"`                           // the member's name
 	JobEnv            []string               `protobuf:"bytes,9,rep,name=job_env,json=jobEnv,proto3" json:"job_env,omitempty"`             // additional variables that jobs inherit; NAME* matches a prefix
+	Docker            string                 `protobuf:"bytes,10,opt,name=docker,proto3" json:"docker,omitempty"`                          // address of the container engine; "": none
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -565,6 +566,13 @@ func (x *Settings) GetJobEnv() []string {
 		return x.JobEnv
 	}
 	return nil
+}
+
+func (x *Settings) GetDocker() string {
+	if x != nil {
+		return x.Docker
+	}
+	return ""
 }
 
 // Welcome answers Hello. A supervisor that retires holds nothing, is of another release, and
@@ -1202,6 +1210,7 @@ type Note struct {
 	//	*Note_Group
 	//	*Note_Ended
 	//	*Note_Forget
+	//	*Note_Detached
 	Body          isNote_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1280,6 +1289,15 @@ func (x *Note) GetForget() *Forget {
 	return nil
 }
 
+func (x *Note) GetDetached() *Detached {
+	if x != nil {
+		if x, ok := x.Body.(*Note_Detached); ok {
+			return x.Detached
+		}
+	}
+	return nil
+}
+
 type isNote_Body interface {
 	isNote_Body()
 }
@@ -1300,6 +1318,10 @@ type Note_Forget struct {
 	Forget *Forget `protobuf:"bytes,4,opt,name=forget,proto3,oneof"`
 }
 
+type Note_Detached struct {
+	Detached *Detached `protobuf:"bytes,5,opt,name=detached,proto3,oneof"`
+}
+
 func (*Note_Life) isNote_Body() {}
 
 func (*Note_Group) isNote_Body() {}
@@ -1307,6 +1329,8 @@ func (*Note_Group) isNote_Body() {}
 func (*Note_Ended) isNote_Body() {}
 
 func (*Note_Forget) isNote_Body() {}
+
+func (*Note_Detached) isNote_Body() {}
 
 // Life is the first record of a supervisor.
 type Life struct {
@@ -1423,6 +1447,116 @@ func (x *Group) GetPgid() int64 {
 	return 0
 }
 
+// Detached is the state of an attempt that outlives its supervisor, such as a container, so that
+// the next one can take it over. It replaces an earlier one.
+type Detached struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Fence         uint64                 `protobuf:"varint,1,opt,name=fence,proto3" json:"fence,omitempty"`
+	Settings      *Settings              `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
+	Leased        bool                   `protobuf:"varint,3,opt,name=leased,proto3" json:"leased,omitempty"`
+	TimeoutNs     int64                  `protobuf:"varint,4,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"`
+	GraceNs       int64                  `protobuf:"varint,5,opt,name=grace_ns,json=graceNs,proto3" json:"grace_ns,omitempty"`
+	StartedNs     int64                  `protobuf:"varint,6,opt,name=started_ns,json=startedNs,proto3" json:"started_ns,omitempty"`
+	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`                                 // why it is being terminated; "": it is not
+	StoppedNs     int64                  `protobuf:"varint,8,opt,name=stopped_ns,json=stoppedNs,proto3" json:"stopped_ns,omitempty"`         // since when
+	LeaseBootNs   int64                  `protobuf:"varint,9,opt,name=lease_boot_ns,json=leaseBootNs,proto3" json:"lease_boot_ns,omitempty"` // the end of the lease
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Detached) Reset() {
+	*x = Detached{}
+	mi := &file_supervisor_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Detached) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Detached) ProtoMessage() {}
+
+func (x *Detached) ProtoReflect() protoreflect.Message {
+	mi := &file_supervisor_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Detached.ProtoReflect.Descriptor instead.
+func (*Detached) Descriptor() ([]byte, []int) {
+	return file_supervisor_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *Detached) GetFence() uint64 {
+	if x != nil {
+		return x.Fence
+	}
+	return 0
+}
+
+func (x *Detached) GetSettings() *Settings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *Detached) GetLeased() bool {
+	if x != nil {
+		return x.Leased
+	}
+	return false
+}
+
+func (x *Detached) GetTimeoutNs() int64 {
+	if x != nil {
+		return x.TimeoutNs
+	}
+	return 0
+}
+
+func (x *Detached) GetGraceNs() int64 {
+	if x != nil {
+		return x.GraceNs
+	}
+	return 0
+}
+
+func (x *Detached) GetStartedNs() int64 {
+	if x != nil {
+		return x.StartedNs
+	}
+	return 0
+}
+
+func (x *Detached) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Detached) GetStoppedNs() int64 {
+	if x != nil {
+		return x.StoppedNs
+	}
+	return 0
+}
+
+func (x *Detached) GetLeaseBootNs() int64 {
+	if x != nil {
+		return x.LeaseBootNs
+	}
+	return 0
+}
+
 var File_supervisor_proto protoreflect.FileDescriptor
 
 const file_supervisor_proto_rawDesc = "" +
@@ -1452,7 +1586,7 @@ const file_supervisor_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\arelease\x18\x02 \x01(\tR\arelease\x12:\n" +
 	"\bsettings\x18\x03 \x01(\v2\x1e.orrery.supervisor.v1.SettingsR\bsettings\x12 \n" +
-	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\"\xb8\x02\n" +
+	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\"\xd0\x02\n" +
 	"\bSettings\x12#\n" +
 	"\rdisable_shell\x18\x01 \x01(\bR\fdisableShell\x12\x1d\n" +
 	"\n" +
@@ -1464,7 +1598,9 @@ const file_supervisor_proto_rawDesc = "" +
 	"\vplugin_dirs\x18\a \x03(\tR\n" +
 	"pluginDirs\x12\x16\n" +
 	"\x06member\x18\b \x01(\tR\x06member\x12\x17\n" +
-	"\ajob_env\x18\t \x03(\tR\x06jobEnv\"\x7f\n" +
+	"\ajob_env\x18\t \x03(\tR\x06jobEnv\x12\x16\n" +
+	"\x06docker\x18\n" +
+	" \x01(\tR\x06docker\"\x7f\n" +
 	"\aWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\arelease\x18\x02 \x01(\tR\arelease\x12\x10\n" +
@@ -1501,12 +1637,13 @@ const file_supervisor_proto_rawDesc = "" +
 	"\x04Ping\"\x06\n" +
 	"\x04Pong\"\x1f\n" +
 	"\aStarted\x12\x14\n" +
-	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\xe1\x01\n" +
+	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\x9f\x02\n" +
 	"\x04Note\x120\n" +
 	"\x04life\x18\x01 \x01(\v2\x1a.orrery.supervisor.v1.LifeH\x00R\x04life\x123\n" +
 	"\x05group\x18\x02 \x01(\v2\x1b.orrery.supervisor.v1.GroupH\x00R\x05group\x122\n" +
 	"\x05ended\x18\x03 \x01(\v2\x1a.orrery.supervisor.v1.HeldH\x00R\x05ended\x126\n" +
-	"\x06forget\x18\x04 \x01(\v2\x1c.orrery.supervisor.v1.ForgetH\x00R\x06forgetB\x06\n" +
+	"\x06forget\x18\x04 \x01(\v2\x1c.orrery.supervisor.v1.ForgetH\x00R\x06forget\x12<\n" +
+	"\bdetached\x18\x05 \x01(\v2\x1e.orrery.supervisor.v1.DetachedH\x00R\bdetachedB\x06\n" +
 	"\x04body\"T\n" +
 	"\x04Life\x12\x18\n" +
 	"\amachine\x18\x01 \x01(\tR\amachine\x12\x18\n" +
@@ -1514,7 +1651,20 @@ const file_supervisor_proto_rawDesc = "" +
 	"\asockets\x18\x03 \x01(\tR\asockets\"1\n" +
 	"\x05Group\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x12\n" +
-	"\x04pgid\x18\x02 \x01(\x03R\x04pgidBGZEgithub.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpbb\x06proto3"
+	"\x04pgid\x18\x02 \x01(\x03R\x04pgid\"\xa8\x02\n" +
+	"\bDetached\x12\x14\n" +
+	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12:\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1e.orrery.supervisor.v1.SettingsR\bsettings\x12\x16\n" +
+	"\x06leased\x18\x03 \x01(\bR\x06leased\x12\x1d\n" +
+	"\n" +
+	"timeout_ns\x18\x04 \x01(\x03R\ttimeoutNs\x12\x19\n" +
+	"\bgrace_ns\x18\x05 \x01(\x03R\agraceNs\x12\x1d\n" +
+	"\n" +
+	"started_ns\x18\x06 \x01(\x03R\tstartedNs\x12\x16\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1d\n" +
+	"\n" +
+	"stopped_ns\x18\b \x01(\x03R\tstoppedNs\x12\"\n" +
+	"\rlease_boot_ns\x18\t \x01(\x03R\vleaseBootNsBGZEgithub.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpbb\x06proto3"
 
 var (
 	file_supervisor_proto_rawDescOnce sync.Once
@@ -1528,7 +1678,7 @@ func file_supervisor_proto_rawDescGZIP() []byte {
 	return file_supervisor_proto_rawDescData
 }
 
-var file_supervisor_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_supervisor_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_supervisor_proto_goTypes = []any{
 	(*Order)(nil),               // 0: orrery.supervisor.v1.Order
 	(*Answer)(nil),              // 1: orrery.supervisor.v1.Answer
@@ -1550,9 +1700,10 @@ var file_supervisor_proto_goTypes = []any{
 	(*Note)(nil),                // 17: orrery.supervisor.v1.Note
 	(*Life)(nil),                // 18: orrery.supervisor.v1.Life
 	(*Group)(nil),               // 19: orrery.supervisor.v1.Group
-	nil,                         // 20: orrery.supervisor.v1.Start.SecretsEntry
-	(*orrerypb.RunAttempt)(nil), // 21: orrery.v1.RunAttempt
-	(*orrerypb.Result)(nil),     // 22: orrery.v1.Result
+	(*Detached)(nil),            // 20: orrery.supervisor.v1.Detached
+	nil,                         // 21: orrery.supervisor.v1.Start.SecretsEntry
+	(*orrerypb.RunAttempt)(nil), // 22: orrery.v1.RunAttempt
+	(*orrerypb.Result)(nil),     // 23: orrery.v1.Result
 }
 var file_supervisor_proto_depIdxs = []int32{
 	2,  // 0: orrery.supervisor.v1.Order.hello:type_name -> orrery.supervisor.v1.Hello
@@ -1572,19 +1723,21 @@ var file_supervisor_proto_depIdxs = []int32{
 	7,  // 14: orrery.supervisor.v1.Answer.replaced:type_name -> orrery.supervisor.v1.Replaced
 	15, // 15: orrery.supervisor.v1.Answer.pong:type_name -> orrery.supervisor.v1.Pong
 	3,  // 16: orrery.supervisor.v1.Hello.settings:type_name -> orrery.supervisor.v1.Settings
-	21, // 17: orrery.supervisor.v1.Held.run:type_name -> orrery.v1.RunAttempt
-	22, // 18: orrery.supervisor.v1.Held.ended:type_name -> orrery.v1.Result
-	21, // 19: orrery.supervisor.v1.Start.run:type_name -> orrery.v1.RunAttempt
-	20, // 20: orrery.supervisor.v1.Start.secrets:type_name -> orrery.supervisor.v1.Start.SecretsEntry
+	22, // 17: orrery.supervisor.v1.Held.run:type_name -> orrery.v1.RunAttempt
+	23, // 18: orrery.supervisor.v1.Held.ended:type_name -> orrery.v1.Result
+	22, // 19: orrery.supervisor.v1.Start.run:type_name -> orrery.v1.RunAttempt
+	21, // 20: orrery.supervisor.v1.Start.secrets:type_name -> orrery.supervisor.v1.Start.SecretsEntry
 	18, // 21: orrery.supervisor.v1.Note.life:type_name -> orrery.supervisor.v1.Life
 	19, // 22: orrery.supervisor.v1.Note.group:type_name -> orrery.supervisor.v1.Group
 	5,  // 23: orrery.supervisor.v1.Note.ended:type_name -> orrery.supervisor.v1.Held
 	12, // 24: orrery.supervisor.v1.Note.forget:type_name -> orrery.supervisor.v1.Forget
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	20, // 25: orrery.supervisor.v1.Note.detached:type_name -> orrery.supervisor.v1.Detached
+	3,  // 26: orrery.supervisor.v1.Detached.settings:type_name -> orrery.supervisor.v1.Settings
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_supervisor_proto_init() }
@@ -1617,6 +1770,7 @@ func file_supervisor_proto_init() {
 		(*Note_Group)(nil),
 		(*Note_Ended)(nil),
 		(*Note_Forget)(nil),
+		(*Note_Detached)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1624,7 +1778,7 @@ func file_supervisor_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_supervisor_proto_rawDesc), len(file_supervisor_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

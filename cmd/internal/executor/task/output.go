@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/url"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ import (
 // in the same order, with secrets masked.
 type Output struct {
 	canSkipSpool bool // output that fits into the record need not be in the spool
+	Secrets      map[string]string
 	Masks        Masks
 
 	Closed chan struct{} // closed after the last write; may be nil
@@ -28,22 +30,60 @@ type Output struct {
 	Spool   *spool.Writer // nil: only the end is kept
 	Tail    *spool.Tail
 	maskers [spool.Stderr + 1]masker // by stream
+	stored  [spool.Stderr + 1]int64  // bytes of each stream, after masking
+	skip    [spool.Stderr + 1]int64  // those of them that are being written again
 }
 
 // NewOutput returns the output of an attempt, in which secrets are masked.
 func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, secrets map[string]string) *Output {
-	o := TailOnly(MasksOf(secrets))
+	o := TailOnly(secrets)
 	o.Spool, o.canSkipSpool = dir.Writer(id), len(run.GetProcessors()) == 0
 	return o
 }
 
-// TailOnly returns an output that only keeps the end, in memory.
-func TailOnly(m Masks) *Output {
-	o := &Output{Tail: spool.NewTail(orrery.MaxChainOutput), Masks: m}
-	for stream := range o.maskers {
-		o.maskers[stream].Masks = o.Masks
-	}
+// ResumeOutput continues the output that an earlier supervisor has stored. It masks nothing before
+// SetSecrets.
+func ResumeOutput(dir *spool.Dir, id orrery.AttemptID) *Output {
+	o := TailOnly(nil)
+	o.Spool = dir.Resume(id, func(r spool.Record) { o.store(r.Stream, r.Data) })
 	return o
+}
+
+// TailOnly returns an output that only keeps the end, in memory.
+func TailOnly(secrets map[string]string) *Output {
+	o := &Output{Tail: spool.NewTail(orrery.MaxChainOutput)}
+	o.SetSecrets(secrets)
+	return o
+}
+
+// SetSecrets sets what is masked. Call it before the first write.
+func (o *Output) SetSecrets(secrets map[string]string) {
+	o.Secrets, o.Masks = secrets, MasksOf(secrets)
+	o.Rewind()
+}
+
+// Rewind announces that the streams will be written from their beginning. What is already stored
+// will be skipped.
+func (o *Output) Rewind() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.skip = o.stored
+	for stream := range o.maskers {
+		o.maskers[stream] = masker{Masks: o.Masks}
+	}
+}
+
+// Writer returns a writer of one stream. It never fails.
+func (o *Output) Writer(stream spool.Stream) io.Writer { return streamWriter{o, stream} }
+
+type streamWriter struct {
+	out    *Output
+	stream spool.Stream
+}
+
+func (w streamWriter) Write(p []byte) (int, error) {
+	w.out.Write(w.stream, p)
+	return len(p), nil
 }
 
 // Write appends p to a stream. It is safe for concurrent use.
@@ -70,6 +110,9 @@ func (o *Output) Bytes() []byte {
 }
 
 func (o *Output) store(stream spool.Stream, p []byte) {
+	repeated := min(o.skip[stream], int64(len(p)))
+	o.skip[stream], p = o.skip[stream]-repeated, p[repeated:]
+	o.stored[stream] += int64(len(p))
 	_, _ = o.Tail.Write(p)
 	if o.Spool != nil {
 		o.Spool.Write(stream, p)
@@ -99,6 +142,7 @@ func (o *Output) recordAll(p []byte) bool {
 func (o *Output) Note(text string) {
 	o.mu.Lock()
 	line := NoteLine(text, o.Tail)
+	clear(o.skip[:])
 	o.mu.Unlock()
 	o.Write(spool.Stderr, line)
 }

@@ -33,6 +33,10 @@ type Plan struct {
 	// Start starts the attempt. If that succeeds, ended is called once, from another goroutine, when the
 	// attempt is over and all its output was written.
 	Start func(out *Output, ended func(Exit)) (Task, error)
+
+	// CleanUp is set if the task is detached: it outlives the supervisor, and the next one takes it over.
+	// It frees what the task has left, and is called when the result is on disk, possibly again.
+	CleanUp func() error
 }
 
 // Task is a running attempt.
@@ -47,6 +51,11 @@ type Task interface {
 type Exit struct {
 	Code    int
 	Message string // why it failed; "": the code says it all
+
+	// Reason is set if the task failed without an exit: it could not start, or is lost.
+	Reason orrery.Reason
+	// At is when a detached task ended, if that was only noticed later.
+	At time.Time
 
 	Step string // what it was doing when it ended; "": unknown
 

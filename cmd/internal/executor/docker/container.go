@@ -1,0 +1,207 @@
+package docker
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// container is an attempt's container, and its [task.Task].
+type container struct {
+	engine
+	name  string
+	path  string // in the API
+	grace time.Duration
+	out   *task.Output
+
+	unmasked bool // it was taken over, and has secrets that are no longer known
+	absent   bool // this attempt has certainly created none: the name may be another's
+
+	termed, killed context.Context // end with Term and Kill
+	term, kill     context.CancelFunc
+	exited         atomic.Bool
+}
+
+func newContainer(e engine, name string, run *orrerypb.RunAttempt) *container {
+	c := &container{engine: e, name: name, path: "/containers/" + name, grace: time.Duration(run.GetKillGraceNs())}
+	c.killed, c.kill = context.WithCancel(context.Background())
+	c.termed, c.term = context.WithCancel(c.killed)
+	return c
+}
+
+func (c *container) Term() bool {
+	c.term()
+	return !c.exited.Load()
+}
+
+func (c *container) Kill() { c.kill() }
+
+// starter returns a [task.Plan.Start] that runs the attempt in the background, so that a pull
+// delays no other start.
+func (c *container) starter(run func() task.Exit) func(*task.Output, func(task.Exit)) (task.Task, error) {
+	return func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
+		c.out = out
+		go func() { ended(run()) }()
+		return c, nil
+	}
+}
+
+// run creates and starts the container, and returns how it ended.
+func (c *container) run(j job) task.Exit {
+	c.absent = true
+	if err := c.ensureImage(c.termed, j); err != nil {
+		return notStarted("get the image "+j.Image, err)
+	}
+	j.Labels[secretsLabel] = locateSecrets(c.out.Secrets, j)
+	err := c.call(c.killed, "POST", "/containers/create?name="+c.name, j.spec, nil) // if Term interrupted it, it could take effect after the removal
+	if c.absent = statusOf(err) != 0; err != nil {
+		return notStarted("create the container", err)
+	}
+	c.prepareResults()
+	output, err := c.attach(j.payload)
+	if err != nil {
+		return notStarted("attach to the container", err)
+	}
+	if err := c.call(context.Background(), "POST", c.path+"/start", nil, nil); statusOf(err) != 0 {
+		output.Close()
+		return notStarted("start the container", err)
+	}
+	return c.follow(output)
+}
+
+func notStarted(step string, err error) task.Exit {
+	return task.Exit{Reason: orrery.ReasonStartFailed, Code: task.ExitNotStarted, Step: step, Message: step + ": " + err.Error()}
+}
+
+// takeOver returns how the container of an earlier supervisor ended.
+func (c *container) takeOver() task.Exit {
+	if found, err := c.inspect(); err == nil {
+		secrets, complete := recoverSecrets(found.Config.Labels[secretsLabel], found.Config.Env)
+		c.out.SetSecrets(secrets)
+		if c.unmasked = !complete; c.unmasked {
+			c.out.Note("no further output: " + errUnmasked.Error())
+		}
+	}
+	return c.follow(nil)
+}
+
+// follow waits until the container has ended, and returns how. attached is its output since the
+// start; if it is nil or breaks off, the engine's log replaces it.
+func (c *container) follow(attached io.ReadCloser) task.Exit {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go c.send(ctx, c.termed, fmt.Sprintf("/stop?t=%.0f", math.Ceil(c.grace.Seconds()))) // the engine completes it without us
+	go c.send(ctx, c.killed, "/kill")
+	for ; ; attached = nil {
+		watched := c.wait(attached)
+		found, err := c.inspect()
+		c.exited.Store(err != nil || found.ended())
+		switch {
+		case err != nil:
+			return task.Exit{Reason: orrery.ReasonRestarted, Message: "its container " + c.name + " is gone, or was never created"}
+		case !found.ended():
+			time.Sleep(retryInterval)
+		case found.State.StartedAt.IsZero():
+			return task.Exit{Reason: orrery.ReasonRestarted, Message: "its container " + c.name + " was never started"}
+		default:
+			return c.exit(found, watched)
+		}
+	}
+}
+
+// exit returns the result of an ended container, after the rest of its output.
+func (c *container) exit(found description, watched bool) task.Exit {
+	e := task.Exit{Code: found.State.ExitCode}
+	if !watched {
+		e.At = found.State.FinishedAt
+		log, err := c.openLog(false)
+		if err == nil {
+			c.copyOutput(log)
+		} else {
+			c.out.Note("the output may be incomplete: read the container's log: " + err.Error())
+		}
+	}
+	switch limited := found.HostConfig.Memory > 0; {
+	case found.State.OOMKilled && limited:
+		e.Message = "killed: out of memory (mem_limit)"
+	case found.State.OOMKilled:
+		e.Message = "killed: the machine is out of memory"
+	case e.Code == 128+9 && limited: // engines often miss the kernel's report
+		e.Message = "killed: probably out of memory (mem_limit)"
+	}
+	e.Results, e.BadResults = c.readResults()
+	return e
+}
+
+// description is what the engine knows about a container.
+type description struct {
+	Config struct {
+		Env    []string
+		Labels map[string]string
+	}
+	HostConfig struct{ Memory int64 }
+	State      struct {
+		Status                string
+		ExitCode              int
+		OOMKilled             bool
+		StartedAt, FinishedAt time.Time
+	}
+}
+
+// ended reports whether the container has no process. Running would not do: it is false while Podman
+// stops or pauses one.
+func (d description) ended() bool {
+	switch d.State.Status {
+	case "created", "configured", "initialized", "exited", "stopped", "dead", "removing":
+		return true
+	}
+	return false
+}
+
+// inspect waits for the engine to describe the container. The only error is that it does not exist.
+func (c *container) inspect() (found description, err error) {
+	for {
+		if err = c.call(context.Background(), "GET", c.path+"/json", nil, &found); err == nil || statusOf(err) == http.StatusNotFound {
+			return found, err
+		}
+		time.Sleep(retryInterval)
+	}
+}
+
+// retryInterval is how often an engine that is away is tried.
+const retryInterval = 500 * time.Millisecond
+
+// send posts an action once when is done, and repeats it until it succeeds or ctx ends.
+func (c *container) send(ctx, when context.Context, action string) {
+	select {
+	case <-when.Done():
+	case <-ctx.Done():
+	}
+	for ctx.Err() == nil && c.call(ctx, "POST", c.path+action, nil, nil) != nil {
+		time.Sleep(retryInterval)
+	}
+}
+
+// removeTimeout bounds the removal, which delays the report of the attempt's end.
+const removeTimeout = 30 * time.Second
+
+// remove removes the container and its anonymous volumes. It implements [task.Plan.CleanUp].
+func (c *container) remove() error {
+	if c.absent {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), removeTimeout)
+	defer cancel()
+	if err := c.call(ctx, "DELETE", c.path+"?force=true&v=true", nil, nil); err != nil && statusOf(err) != http.StatusNotFound {
+		return fmt.Errorf("remove the container %s: %w", c.name, err)
+	}
+	return nil
+}

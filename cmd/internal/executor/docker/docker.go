@@ -1,0 +1,153 @@
+// Package docker is the docker executor: each attempt is a container of Docker or Podman.
+//
+// A container belongs to the engine, so it outlives the supervisor, and the next one takes it over
+// by its name. These rules keep it from running twice:
+//
+//   - It is started once, by the supervisor that created it, whatever became of that request.
+//   - Only the engine says that it has ended. While the engine is away, the attempt runs.
+//   - It is removed when its result is on disk, never by itself, which would lose the exit code.
+package docker
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+var options, _ = orrery.ExecutorOptions(orrery.ExecutorDocker)
+
+// spec is the engine's description of a container.
+type spec struct {
+	Image                string
+	Entrypoint           []string `json:",omitempty"`
+	Cmd                  []string `json:",omitempty"`
+	Env                  []string
+	WorkingDir, User     string
+	OpenStdin, StdinOnce bool
+	Labels               map[string]string
+	HostConfig           struct {
+		Binds                        []string
+		NetworkMode                  string `json:",omitempty"`
+		Init                         bool   `json:",omitempty"`
+		Memory, MemorySwap, NanoCpus int64
+	}
+}
+
+// job contains the parsed options of an attempt.
+type job struct {
+	spec
+	pull, login string
+	payload     []byte // nil: none
+}
+
+// Plan is the [task.Planner] of docker attempts.
+func Plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
+	c, err := containerOf(run, s)
+	if err != nil {
+		return task.Plan{}, err
+	}
+	o := options.Read(run.GetExecutorConfig())
+	j, err := parseJob(run, o)
+	if err != nil {
+		return task.Plan{}, err
+	}
+	j.Labels = map[string]string{"orrery.job": run.GetJob(), "orrery.member": s.GetMember()}
+	return task.Plan{Timeout: o.Duration("timeout"), CleanUp: c.remove, Start: c.starter(func() task.Exit { return c.run(j) })}, nil
+}
+
+// Resume is the [task.Planner] of attempts that an earlier supervisor has started.
+func Resume(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
+	c, err := containerOf(run, s)
+	if err != nil {
+		return task.Plan{}, err
+	}
+	return task.Plan{CleanUp: c.remove, Start: c.starter(c.takeOver)}, nil
+}
+
+func containerOf(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (*container, error) {
+	socket, err := Socket(s.GetDocker())
+	if err != nil {
+		return nil, err
+	}
+	user, err := platform.UserFor("", s.GetRunAs())
+	if err != nil {
+		return nil, err
+	}
+	return newContainer(newEngine(socket, user), "orrery-"+task.IdentityOf(run).Key(orrery.KeyOfAttempt), run), nil
+}
+
+func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
+	if err := options.Check(map[string]string{"image": o.Text("image"), "login": o.Text("login")}); err != nil { // now with their values filled in
+		return job{}, err
+	}
+	j := job{spec: spec{Image: o.Text("image"), WorkingDir: o.Text("cwd"), User: o.Text("user")}, pull: o.Word("pull"), login: o.Text("login"), payload: o.Bytes("payload")}
+	j.OpenStdin, j.StdinOnce = j.payload != nil, j.payload != nil
+	host := &j.HostConfig
+	host.Binds, host.NetworkMode, host.Init = o.Mounts("volumes"), o.Text("network"), o.Switch("init")
+	host.Memory, host.MemorySwap, host.NanoCpus = o.Size("mem_limit"), o.Size("mem_limit"), int64(o.Decimal("cpus")*1e9)
+	var env task.Variables
+	for _, v := range append(task.Environment(run), o.Variables("env")...) {
+		env.Set(v.Name, v.Value)
+	}
+	env.Set(orrery.ResultsVariable, resultsFile)
+	j.Env = env.Lines
+	if o.Has("command") {
+		command, err := task.ReadCommand(run, o)
+		if err != nil {
+			return j, err
+		}
+		if j.Cmd = command.Args; command.Shell {
+			j.Entrypoint, j.Cmd = command.Args[:1], command.Args[1:]
+		}
+	}
+	return j, o.Err()
+}
+
+// ensureImage pulls the job's image if its option pull says so.
+func (e engine) ensureImage(ctx context.Context, j job) error {
+	if j.pull != "always" {
+		err := e.call(ctx, "GET", "/images/"+j.Image+"/json", nil, nil)
+		if statusOf(err) != http.StatusNotFound {
+			return err
+		}
+		if j.pull == "never" {
+			return errors.New("it is not on this member, and pull is never")
+		}
+	}
+	query, header := url.Values{"fromImage": {j.Image}}, http.Header{}
+	if !strings.Contains(path.Base(j.Image), ":") {
+		query.Set("tag", "latest") // or Docker pulls every tag
+	}
+	if user, password, ok := strings.Cut(j.login, ":"); ok {
+		login, _ := json.Marshal(map[string]string{"username": user, "password": password}) // strings never fail
+		header.Set("X-Registry-Auth", base64.URLEncoding.EncodeToString(login))
+	}
+	answer, err := e.open(ctx, "POST", "/images/create?"+query.Encode(), header, nil)
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	for lines := json.NewDecoder(answer); ; { // a failure comes among the progress, after status 200
+		var progress struct{ Error string }
+		switch err := lines.Decode(&progress); {
+		case err == io.EOF:
+			return nil
+		case err != nil:
+			return err
+		case progress.Error != "":
+			return errors.New(progress.Error)
+		}
+	}
+}

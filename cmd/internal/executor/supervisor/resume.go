@@ -1,0 +1,67 @@
+package supervisor
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	wire "github.com/orrery-scheduler/orrery/proto"
+)
+
+// A detached attempt, such as a container, does not die with its supervisor. The journal has all that
+// the next one needs to enforce its limits.
+
+// recordChange records p's state, if it is detached and has not ended.
+func (s *Supervisor) recordChange(p *process) {
+	if p.cleanUp == nil || p.step >= recording {
+		return
+	}
+	err := s.journal.recordDetached(&supervisorpb.Detached{
+		Fence: uint64(p.fence), Settings: p.settings, Leased: p.leased, LeaseBootNs: int64(s.leaseEnd), TimeoutNs: int64(p.timeout), GraceNs: int64(p.grace),
+		StartedNs: wire.Nanos(p.result.Started), Reason: string(p.reason), StoppedNs: wire.Nanos(p.stopped),
+	})
+	if err != nil {
+		s.log.Error("cannot record the state of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	}
+}
+
+// cleanUp frees what a detached attempt has left, once its result is on disk.
+func (s *Supervisor) cleanUp(p *process, f func() error) {
+	if err := f(); err != nil {
+		s.log.Warn("cannot clean up after an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	}
+}
+
+// resume takes over the detached attempts of the previous supervisor, with the plans of planner. If
+// the machine has rebooted, they are ended as lost. Call it before serving agents.
+func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.journal.detached {
+		p := s.processes[orrery.Fence(d.GetFence())]
+		plan, err := planner(p.run, d.GetSettings())
+		if err != nil {
+			s.log.Error("cannot take over an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+			p.result.Finished = cmp.Or(p.result.Finished, time.Now().Round(0))
+			continue
+		}
+		if !p.result.Finished.IsZero() { // the previous supervisor may have died before it got to this
+			go s.cleanUp(p, plan.CleanUp)
+			continue
+		}
+		p.settings, p.leased, p.timeout, p.grace = d.GetSettings(), d.GetLeased(), time.Duration(d.GetTimeoutNs()), time.Duration(d.GetGraceNs())
+		p.result, p.reason, p.stopped = orrery.Result{Started: wire.Time(d.GetStartedNs())}, orrery.Reason(d.GetReason()), wire.Time(d.GetStoppedNs())
+		if rebooted {
+			p.reason, p.stopped = orrery.ReasonRestarted, p.result.Started
+		} else {
+			s.leaseEnd = time.Duration(d.GetLeaseBootNs())
+		}
+		s.spool.Limit(spoolLimits(p.settings))
+		p.out, p.cleanUp, p.started = task.ResumeOutput(s.spool, p.id), plan.CleanUp, make(chan struct{})
+		t, err := plan.Start(p.out, func(e task.Exit) { s.exited(p, e) })
+		s.started(p, t, err, time.Since(p.result.Started))
+	}
+	s.checkIdle()
+}

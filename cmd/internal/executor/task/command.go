@@ -1,0 +1,88 @@
+package task
+
+import (
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kballard/go-shellquote"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Command is what an attempt runs, on the member or in a container.
+type Command struct {
+	Args     []string // the program first, by name or path
+	Shell    bool     // Args run a shell that reads the command
+	Operator string   // the shell syntax that made a shell necessary; "": the job asked for one
+}
+
+// ReadCommand converts the options command and shell to a call of that shell, or to split words.
+func ReadCommand(run *orrerypb.RunAttempt, o *orrery.OptionValues) (c Command, err error) {
+	text, shell := strings.TrimRight(strings.ReplaceAll(o.Text("command"), "\r\n", "\n"), "\r"), o.Shell("shell")
+	if strings.TrimSpace(text) == "" {
+		return c, orrery.Invalidf("command: missing")
+	}
+	if !o.Has("shell") {
+		if operator, ok := orrery.NeedsShellWith(text, slices.Collect(maps.Keys(run.GetParams().GetPlain()))); ok {
+			shell, c.Operator = orrery.DefaultShell, operator
+		}
+	}
+	if c.Shell = shell != ""; c.Shell {
+		c.Args = []string{shell, "-c", text}
+		return c, nil
+	}
+	if c.Args, err = shellquote.Split(text); err != nil {
+		return c, orrery.Invalidf("command: %v: check its quotes and escapes", err)
+	}
+	if len(c.Args) == 0 || c.Args[0] == "" {
+		return c, orrery.Invalidf("command: missing")
+	}
+	return c, nil
+}
+
+// Variables builds an environment. The zero value is empty.
+type Variables struct {
+	Lines []string // NAME=value
+	index map[string]int
+}
+
+// Get returns the value of a variable, or "".
+func (v *Variables) Get(name string) string {
+	i, ok := v.index[name]
+	if !ok {
+		return ""
+	}
+	return v.Lines[i][len(name)+1:]
+}
+
+// Set adds or replaces a variable.
+func (v *Variables) Set(name, value string) {
+	if v.index == nil {
+		v.index = map[string]int{}
+	}
+	i, ok := v.index[name]
+	if !ok {
+		i = len(v.Lines)
+		v.index[name], v.Lines = i, append(v.Lines, "")
+	}
+	v.Lines[i] = name + "=" + value
+}
+
+// Results parses the file $ORRERY_RESULTS, unless err says why it could not be opened. Secrets are
+// masked, since results are stored and shown like output.
+func (m Masks) Results(file io.Reader, err error) (map[string]string, error) {
+	var content []byte
+	if err == nil {
+		content, err = io.ReadAll(io.LimitReader(file, orrery.MaxValueBytes+1))
+	}
+	if err != nil {
+		return nil, orrery.Invalidf("results: read $%s: %v", orrery.ResultsVariable, err)
+	}
+	if len(content) <= orrery.MaxValueBytes { // otherwise it is cut, and masking could make it seem to fit
+		content = []byte(m.Apply(string(content)))
+	}
+	return orrery.ParseResults(content)
+}
