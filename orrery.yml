@@ -143,6 +143,9 @@
 # refuse shell jobs that run as another user
 #disable-su: false
 
+# socket of Docker or Podman, such as unix:///run/docker.sock; enables the executor docker, and with it root access for everyone who can write jobs
+#docker: ""
+
 # user that jobs run as, user or user:group; jobs may select further users, comma-separated, with su; the agent must be allowed to switch to them
 #run-as: ""
 

@@ -337,7 +337,7 @@ func (m *member) committed(to string, msg any) {
 
 func (m *member) executorOptions(c config.Config) executor.Options {
 	return executor.Options{
-		Member: m.name, DisableShell: c.DisableShell, DisableSu: c.DisableSu, RunAs: c.RunAs, JobEnv: c.JobEnv,
+		Member: m.name, DisableShell: c.DisableShell, DisableSu: c.DisableSu, RunAs: c.RunAs, JobEnv: c.JobEnv, Docker: c.Docker,
 		OpenSecret: m.vault.Open, Plugins: m.pluginFolders(c), OneSupervisor: m.file.get().FirstRelease,
 		Spool: spool.Limits{Total: c.SpoolMaxBytes, Age: c.SpoolMaxAge},
 	}

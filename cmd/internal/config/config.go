@@ -69,6 +69,7 @@ type Config struct {
 	Resources     map[string]string `koanf:"resources"` // see Amounts
 	DisableShell  bool              `koanf:"disable-shell"`
 	DisableSu     bool              `koanf:"disable-su"`
+	Docker        string            `koanf:"docker"`     // socket of Docker or Podman; "": no containers
 	RunAs         string            `koanf:"run-as"`     // default user or user:group of jobs, then those that jobs may choose, comma-separated; "": the agent's
 	JobEnv        []string          `koanf:"job-env"`    // variables of the agent that jobs inherit; NAME* matches a prefix
 	PluginDirs    []string          `koanf:"plugin-dir"` // in addition to plugins/ next to the configuration file

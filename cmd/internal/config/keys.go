@@ -120,6 +120,7 @@ var keys = []key{
 	{name: "resources", kind: kindTags, help: "name=amount that jobs can ask of this member with uses, such as gpu=2; cpu and memory are measured unless given; repeatable"},
 	{name: "disable-shell", kind: kindBool, help: "do not run shell jobs"},
 	{name: "disable-su", kind: kindBool, help: "refuse shell jobs that run as another user"},
+	{name: "docker", help: "socket of Docker or Podman, such as unix:///run/docker.sock; enables the executor docker, and with it root access for everyone who can write jobs"},
 	{name: "run-as", help: "user that jobs run as, user or user:group; jobs may select further users, comma-separated, with su; the agent must be allowed to switch to them"},
 	{name: "job-env", kind: kindList, help: "environment variable that jobs inherit from the agent, besides PATH, HOME, LANG, TZ and the like; NAME* matches a prefix; repeatable"},
 	{name: "plugin-dir", kind: kindList, reloadable: true, help: "additional plugin directory; plugins/ next to the configuration file and the program's directory are always searched; repeatable"},
