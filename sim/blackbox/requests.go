@@ -29,7 +29,7 @@ func (j *judge) bookings(job *job) (all []work) {
 		if at := max(r.Answered, due.to); !j.timeWrong(r.Sent-settle, at) {
 			all = append(all, work{
 				what: fmt.Sprintf("the booking %q", b.GetKey()), at: at, since: r.Sent, on: job.on, booked: true,
-				ready: spans{{0, due.from + cmp.Or(job.StartDeadline, none)}},
+				ready: spans{{0, min(due.from+cmp.Or(job.StartDeadline, none), cmp.Or(job.Expires, forever))}},
 				is:    func(p *promise.Process) bool { return !onSchedule(p) && due.from <= p.Due && p.Due <= due.to },
 			})
 		}

@@ -184,7 +184,7 @@ func (o *outlook) end(need orrery.Need) int64 {
 	}
 	start, due, parents := o.now, int64(0), []int64{}
 	if schedule, err := o.ledger().oracleOf(v); err == nil {
-		if due = schedule.next(v.job.decidedBefore(o.known, v.stamp)); last != nil && (due == 0 || schedule.dateFor(due) != o.date) {
+		if due = schedule.next(v.job.decidedBefore(o.known, v.stamp)); last != nil && (due == 0 || v.def.Disabled || schedule.dateFor(due) != o.date) {
 			return never
 		} else if last != nil {
 			start = max(start, due)
