@@ -68,7 +68,8 @@ var Measurements = []Measurement{
 	{"failover", "leaders killed under load: time without executions, and executions lost or duplicated", false, (*Bench).failover},
 	{"graceful", "the same, with leaders that shut down", false, (*Bench).graceful},
 	{"scale", "jobs that never run: memory, listing time, cold start time", false, (*Bench).scale},
-	{"shell", "executions of the command true by the shell executor, at increasing rates", false, (*Bench).shell},
+	{"shell", "executions of the command true by the shell executor, at increasing rates, beside a bare loop", false, (*Bench).shell},
+	{"midnight", "100 such commands due at the same time, or as many as --rate, every five seconds", false, (*Bench).midnight},
 }
 
 // Bench runs measurements.

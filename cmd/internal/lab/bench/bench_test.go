@@ -41,6 +41,21 @@ func TestARealClusterIsMeasured(t *testing.T) {
 	})
 	var all sync.WaitGroup // they mostly wait
 	defer all.Wait()
+	for name, want := range map[string][]string{"shell": {"succeeded", "× bare", "in agents"}, "midnight": {"p99", "started"}} {
+		m := measurement(t, name)
+		all.Go(func() {
+			r, err := b.Run(ctx, m)
+			if err != nil || len(r.Rows) != 2 || r.Rows[0].Figures[0].Value <= 0 {
+				t.Errorf("%s: %v: %v", name, err, r)
+				return
+			}
+			for _, figure := range want {
+				if !slices.ContainsFunc(r.Rows[1].Figures, func(f Figure) bool { return f.Name == figure && f.Value > 0 }) {
+					t.Errorf("%s: no %s in %v", name, figure, r.Rows[1])
+				}
+			}
+		})
+	}
 	for name, rows := range map[string]int{"executions": 1, "calendar": 2, "bookings": 2, "lock": 2} {
 		m := measurement(t, name)
 		all.Go(func() {

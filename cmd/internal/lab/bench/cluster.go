@@ -250,23 +250,32 @@ func (c *cluster) metrics(ctx context.Context, url string) (map[string]float64, 
 type cpuUsage struct {
 	at            time.Time
 	cluster, self time.Duration
+	own           map[string]time.Duration // of the cluster's processes without their children, by subcommand
 }
 
 func (c *cluster) cpuUsage() cpuUsage {
-	s := cpuUsage{at: time.Now()}
-	var self unix.Rusage
-	if unix.Getrusage(unix.RUSAGE_SELF, &self) == nil {
-		s.self = time.Duration(self.Utime.Nano() + self.Stime.Nano())
-	}
+	s := cpuUsage{at: time.Now(), self: rusage(unix.RUSAGE_SELF), own: map[string]time.Duration{}}
 	if c.live == nil {
 		return s
 	}
 	for _, m := range c.live.Members() {
 		for _, pid := range m.Processes() {
-			s.cluster += cpuTime(pid)
+			own, children := cpuTime(pid)
+			s.cluster += own + children
+			line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+			if args := strings.Split(string(line), "\x00"); len(args) > 1 {
+				s.own[args[1]] += own
+			}
 		}
 	}
 	return s
+}
+
+// rusage returns the CPU time of this process, or of its exited children.
+func rusage(who int) time.Duration {
+	var u unix.Rusage
+	_ = unix.Getrusage(who, &u) // fails only for another who
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // since returns how many cores were in use since before.
@@ -282,18 +291,18 @@ func (s cpuUsage) since(before cpuUsage) []Figure {
 // tick is the unit of the kernel's CPU accounting, 1/100 s on every Linux that Go supports.
 const tick = 10 * time.Millisecond
 
-// cpuTime returns the CPU time of a process and its exited children, or 0 if there is no such process.
-func cpuTime(pid int) time.Duration {
+// cpuTime returns the CPU time of a process and that of its exited children, or 0 if there is no such process.
+func cpuTime(pid int) (own, children time.Duration) {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	_, after, _ := strings.Cut(string(text), ") ") // after the name, which may contain anything
 	fields := strings.Fields(after)
 	if len(fields) < 15 {
-		return 0
+		return 0, 0
 	}
-	var ticks int64
-	for _, field := range fields[11:15] { // utime, stime, cutime, cstime
-		n, _ := strconv.ParseInt(field, 10, 64)
-		ticks += n
+	var times [4]time.Duration // utime, stime, cutime, cstime
+	for i := range times {
+		n, _ := strconv.ParseInt(fields[11+i], 10, 64)
+		times[i] = time.Duration(n) * tick
 	}
-	return time.Duration(ticks) * tick
+	return times[0] + times[1], times[2] + times[3]
 }
