@@ -440,19 +440,6 @@ func TestHeadersAreBounded(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs", "").want(200, "")
 }
 
-func TestTheDocument(t *testing.T) {
-	w := newWorld(t)
-	doc := as[map[string]any](w.a.ask("GET", "/openapi.json", "").want(200, `"openapi":"3.1.0"`))
-	schemas := doc["components"].(map[string]any)["schemas"].(map[string]any)
-	job := schemas["JobDefinition"].(map[string]any)["properties"].(map[string]any)
-	if job["executor"] == nil || job["success_count"] != nil {
-		t.Errorf("%v", job)
-	}
-	if paths := doc["paths"].(map[string]any); len(paths) < 30 || paths["/v1/jobs/{job}/executions/{id}/output"] == nil {
-		t.Errorf("%d paths", len(paths))
-	}
-}
-
 // Any member serves the recording of any other, only to admins, and masked by default.
 func TestRecordingsAreSavedFromAnyMember(t *testing.T) {
 	w := newWorld(t)

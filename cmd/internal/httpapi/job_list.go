@@ -7,13 +7,10 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -83,21 +80,6 @@ func (c *call) askUpgraded(body *orrerypb.Request) (*orrerypb.Response, error) {
 			return nil, errClientGone
 		}
 	}
-}
-
-// describeFields documents the parameter fields.
-func describeFields(doc *huma.OpenAPI, schemas huma.Registry) {
-	now := schemas.Schema(reflect.TypeFor[api.JobNow](), false, "")
-	some := &huma.Schema{Type: huma.TypeObject, Description: "only the fields selected by the parameter fields", Properties: map[string]*huma.Schema{}}
-	for _, from := range []*huma.Schema{schemas.Map()["Job"], now} {
-		for name, property := range from.Properties {
-			some.Properties[name] = property
-		}
-	}
-	schemas.Map()["JobFields"] = some
-	either := &huma.Schema{AnyOf: []*huma.Schema{{Ref: "#/components/schemas/Job"}, {Ref: "#/components/schemas/JobFields"}}}
-	doc.Paths["/v1/jobs"].Get.Responses["200"].Content["application/json"].Schema = &huma.Schema{Type: huma.TypeArray, Items: either}
-	doc.Paths["/v1/jobs/{job}"].Get.Responses["200"].Content["application/json"].Schema = either
 }
 
 // stableSelection returns the jobs that a bulk filter matched on the first try of its request: a retry must apply to the same

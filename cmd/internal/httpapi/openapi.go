@@ -6,15 +6,17 @@ import (
 	"net/http"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// document builds the OpenAPI document from the table of operations and their types.
+// document builds the OpenAPI document from the table of operations and their types. It is exact, so tests can hold
+// responses against it; [marshalDocument] publishes it.
 func document(version string) *huma.OpenAPI {
 	schemas := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
 	doc := &huma.OpenAPI{
@@ -28,16 +30,16 @@ func document(version string) *huma.OpenAPI {
 			},
 		},
 	}
-	problem := schemas.Schema(reflect.TypeFor[api.Problem](), true, "")
+	describeJob(schemas)
+	failure := &huma.Response{
+		Description: "what is wrong and what is expected: a problem if the header Accept names JSON, otherwise text",
+		Content:     map[string]*huma.MediaType{plainText: {Schema: textSchema()}, problemType: {Schema: schemas.Schema(typeOf[api.Problem](), true, "")}},
+	}
 	for _, op := range operations {
 		o := &huma.Operation{
-			Method: op.method, Path: op.path, OperationID: op.id, Summary: op.summary, Parameters: operationParams(op), RequestBody: bodyOf(op.body, schemas),
-			Responses: map[string]*huma.Response{
-				strconv.Itoa(max(op.status, http.StatusOK)): responseOf(op, schemas),
-				"default": {Description: "what is wrong and what is expected", Content: map[string]*huma.MediaType{
-					plainText: {Schema: &huma.Schema{Type: huma.TypeString}}, problemType: {Schema: problem},
-				}},
-			},
+			Method: op.method, Path: op.path, OperationID: op.id, Summary: op.summary, Tags: []string{tagOf(op.path)},
+			Parameters: operationParams(op), RequestBody: bodyOf(op.body, schemas),
+			Responses: map[string]*huma.Response{strconv.Itoa(max(op.status, http.StatusOK)): responseOf(op, schemas), "4XX": failure, "5XX": failure},
 		}
 		if op.takesCalls {
 			o.Responses["202"] = responseOf(operation{summary: "the call is booked", response: typeOf[api.Accepted]()}, schemas)
@@ -45,141 +47,163 @@ func document(version string) *huma.OpenAPI {
 		if op.scope > ScopeNone {
 			o.Security = []map[string][]string{{"token": {op.scope.String()}}, {"session": {op.scope.String()}}}
 		}
+		if op.media == sse || op.media == "text/html" || strings.HasPrefix(op.path, "/debug/") { // a generated method could not use the response
+			o.Extensions = map[string]any{"x-internal": true}
+		}
 		doc.AddOperation(o)
 	}
-	doc.Components.Schemas.Map()["JobDefinition"] = jobSchema(schemas)
-	describeFields(doc, schemas)
 	for _, event := range []reflect.Type{typeOf[BeginEvent](), typeOf[LostEvent](), typeOf[api.Event](), typeOf[api.Digest](), typeOf[OutputEvent](), typeOf[EndEvent](), typeOf[api.TestRunStart](), typeOf[api.TestRunEnd]()} {
 		schemas.Schema(event, true, "") // event types, which no response refers to
 	}
 	return doc
 }
 
+// marshalDocument returns the document with open schemas. A generated client rejects what its schemas do not allow, so
+// closed ones would break it with the next field or state that a release adds.
+func marshalDocument(version string) ([]byte, error) {
+	doc := document(version)
+	for _, s := range doc.Components.Schemas.Map() {
+		openSchema(s)
+	}
+	return json.Marshal(doc)
+}
+
+// openSchema allows unknown fields, and moves the values of enumerations to their descriptions.
+func openSchema(s *huma.Schema) {
+	if s.AdditionalProperties == false {
+		s.AdditionalProperties = true
+	}
+	if s.Items != nil { // only the list has a description
+		s.Enum, s.Items.Enum = append(s.Enum, s.Items.Enum...), nil
+	}
+	if s.Enum != nil {
+		values, _ := json.Marshal(s.Enum) // strings never fail
+		s.Description, s.Enum = strings.TrimPrefix(s.Description+"; known values: "+string(values), "; "), nil
+	}
+	for _, property := range s.Properties {
+		openSchema(property)
+	}
+}
+
+// describeJob adds the one schema for reading and writing jobs. No field is required, since the parameter fields
+// selects any of them, and those of [api.JobNow].
+func describeJob(schemas huma.Registry) {
+	job := schemas.Schema(typeOf[api.Job](), false, "")
+	for name, property := range huma.SchemaFromType(schemas, typeOf[api.JobNow]()).Properties {
+		property.Description += "; only with the parameter fields"
+		if written := job.Properties[name]; written != nil {
+			property.Description = "in requests, " + written.Description + ". In responses, " + property.Description
+		} else {
+			property.ReadOnly = true
+		}
+		job.Properties[name] = property
+	}
+	job.Required = nil
+	job.PrecomputeMessages()
+}
+
+// tagOf returns the group of a route, of which generators make a class or a module: usually its first word.
+func tagOf(path string) string {
+	words := strings.FieldsFunc(path, func(r rune) bool { return r == '/' || r == ':' })
+	switch {
+	case strings.HasPrefix(path, "/ping/"):
+		return "pings"
+	case !strings.HasPrefix(path, "/v1/"):
+		return "general"
+	case words[1] == "jobs" && len(words) > 3 && slices.Contains([]string{"executions", "bookings", "backfill"}, words[3]):
+		words = words[2:]
+	}
+	for tag, others := range tags {
+		if slices.Contains(others, words[1]) {
+			return tag
+		}
+	}
+	return words[1]
+}
+
+// tags has, for some groups, the other words that their paths start with.
+var tags = map[string][]string{
+	"jobs": {"restore", "pause", "unpause"}, "executions": {"busy", "stats"}, "backfills": {"backfill"}, "schedules": {"schedule", "upcoming", "rehearsal"},
+	"cluster": {"members", "raft", "snapshot", "status", "overview", "audit", "events", "leader", "isleader", "leave", "join"},
+}
+
+func textSchema() *huma.Schema   { return &huma.Schema{Type: huma.TypeString} }
+func binarySchema() *huma.Schema { return &huma.Schema{Type: huma.TypeString, Format: "binary"} }
+
 func responseOf(op operation, schemas huma.Registry) *huma.Response {
-	r := &huma.Response{Description: op.summary, Content: map[string]*huma.MediaType{}}
-	if op.status == http.StatusNoContent {
+	r := &huma.Response{Description: op.summary, Headers: responseHeaders(op)}
+	var schema *huma.Schema // without one, generators leave the body as it is
+	media := op.media
+	switch {
+	case op.status == http.StatusNoContent:
 		return r
-	}
-	if op.response == nil {
-		r.Content[op.media] = &huma.MediaType{}
-		return r
-	}
-	schema := schemas.Schema(op.response, true, "")
-	if op.response.Kind() == reflect.Slice {
+	case op.response != nil:
+		media, schema = "application/json", schemas.Schema(op.response, true, "")
 		schema.Nullable = false // lists may be empty, but never null
+	case media == plainText:
+		schema = textSchema()
+	case media == octets:
+		schema = binarySchema()
 	}
-	r.Content["application/json"] = &huma.MediaType{Schema: schema}
+	r.Content = map[string]*huma.MediaType{media: {Schema: schema}}
 	return r
 }
 
-// jobSchema describes a job as written by clients: only name and executor are required, unknown fields are
-// allowed and read-only ones are omitted.
-func jobSchema(schemas huma.Registry) *huma.Schema {
-	whole := schemas.Map()["Job"]
-	d := &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{}, Required: []string{"name", "executor"}, AdditionalProperties: true}
-	for name, property := range whole.Properties {
-		if !property.ReadOnly {
-			d.Properties[name] = property
+// responseHeaders describes the headers that a successful response may have. Most follow from the parameters.
+func responseHeaders(op operation) map[string]*huma.Header {
+	params := operationParams(op)
+	takes := func(name string) bool {
+		return slices.ContainsFunc(params, func(p *huma.Param) bool { return p.Name == name })
+	}
+	all := map[string]*huma.Header{}
+	add := func(applies bool, name, kind, description string) {
+		if applies {
+			all[name] = &huma.Header{Description: description, Schema: &huma.Schema{Type: kind}}
 		}
 	}
-	texts := &huma.Schema{Type: huma.TypeArray, Items: &huma.Schema{Type: huma.TypeString}}
-	d.Properties["schedule"] = &huma.Schema{
-		Description: whole.Properties["schedule"].Description + ". With a list, the job is due whenever any of its schedules is",
-		AnyOf:       []*huma.Schema{{Type: huma.TypeString}, texts},
-	}
-	d.Properties["executor_config"] = optionsSchema("Executor", orrery.ExecutorSets(), schemas)
-	processors := optionsSchema("Processor", orrery.ProcessorSets(), schemas)
-	d.Properties["processors"] = &huma.Schema{
-		Type: huma.TypeObject, Nullable: true, Description: "options of each output processor, by name",
-		AdditionalProperties: processors,
-	}
-	return d
-}
-
-// optionsSchema describes the options of any of the sets, each with its own schema, or of a plugin.
-func optionsSchema(of string, sets []*orrery.OptionSet, schemas huma.Registry) *huma.Schema {
-	options := &huma.Schema{Description: "options of one of these or of a plugin"}
-	for _, set := range sets {
-		s := &huma.Schema{Type: huma.TypeObject, Title: set.Name, Description: set.About, Properties: map[string]*huma.Schema{}}
-		for _, o := range set.Options {
-			s.Properties[o.Name] = optionSchema(o)
-			if o.Required {
-				s.Required = append(s.Required, o.Name)
-			}
-		}
-		name := of + "Options-" + set.Name
-		schemas.Map()[name] = s
-		options.AnyOf = append(options.AnyOf, &huma.Schema{Ref: "#/components/schemas/" + name})
-	}
-	options.AnyOf = append(options.AnyOf, &huma.Schema{Type: huma.TypeObject, Title: "of a plugin", Nullable: true})
-	return options
-}
-
-// optionSchema describes the accepted values of an option. Responses always contain strings.
-func optionSchema(o orrery.Option) *huma.Schema {
-	s := &huma.Schema{Description: o.About + " (" + o.Form() + ")"}
-	if o.Default != "" {
-		s.Default = o.Default
-	}
-	for _, word := range o.Words {
-		s.Enum = append(s.Enum, word)
-	}
-	types := []string{huma.TypeString}
-	switch o.Kind {
-	case orrery.OptionSwitch, orrery.OptionShell:
-		types = append(types, huma.TypeBoolean)
-	case orrery.OptionDuration, orrery.OptionSize, orrery.OptionNumber:
-		types = append(types, huma.TypeNumber)
-	case orrery.OptionCodes, orrery.OptionStatuses:
-		types = append(types, huma.TypeNumber, huma.TypeArray)
-	case orrery.OptionCommand, orrery.OptionServers:
-		types = append(types, huma.TypeArray)
-	case orrery.OptionHeaders, orrery.OptionVariables, orrery.OptionJSON:
-		types = append(types, huma.TypeArray, huma.TypeObject)
-	}
-	for _, t := range types {
-		one := &huma.Schema{Type: t}
-		if t == huma.TypeArray {
-			one.Items = &huma.Schema{}
-		}
-		s.AnyOf = append(s.AnyOf, one)
-	}
-	return s
+	isRead, isJob, isList := op.method == http.MethodGet, op.response == typeOf[api.Job](), op.response != nil && op.response.Kind() == reflect.Slice
+	add(takes(headerIndex) || takes(headerKey), headerIndex, huma.TypeString, "send it with a later read, whose response will not be older")
+	add(isJob || isRead && op.response == typeOf[api.NamedView](), "ETag", huma.TypeString, "the version, for If-Match")
+	add(isRead && isList, "X-Total-Count", huma.TypeInteger, "length of the whole list, if it is known")
+	add(takes("before"), headerMore, huma.TypeInteger, "with limit: value of before for the next page; absent on the last")
+	add(op.takesCalls || takes("runoncreate"), headerExecution, huma.TypeString, "id of the execution that was started")
+	add(takes("wait"), headerOutcome, huma.TypeString, "with wait: outcome of the execution, if it ended in time")
+	add(takes("follow") && takes("after"), headerFollow, huma.TypeString, "value of after that continues this response")
+	return all
 }
 
 // bodyTypes has the bodies that their Go types describe.
 var bodyTypes = map[bodyKind]reflect.Type{
 	bodyConfig: typeOf[api.ClusterConfig](), bodySecret: typeOf[api.SecretValue](), bodyBulk: typeOf[api.Bulk](), bodyMove: typeOf[api.Moving](),
 	bodyLogin: typeOf[api.Login](), bodyNamed: typeOf[api.Named](), bodyBackfill: typeOf[api.Backfill](),
+	bodyJob: typeOf[api.Job](), bodyJobs: typeOf[api.Declaration](), bodyOptionalJobs: typeOf[api.Declaration](),
 }
 
+// bodyOf describes one form of each body. For alternatives, generators make a class for each and a union of them.
 func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
-	media, schema := "application/json", &huma.Schema{Ref: "#/components/schemas/JobDefinition"}
+	body := &huma.RequestBody{Required: kind != bodyOptionalJobs && kind != bodyValues && kind != bodyOutput}
+	media, schema := "application/json", binarySchema()
 	switch kind {
 	case bodyNone:
 		return nil
-	case bodyJobs, bodyOptionalJobs:
-		list := &huma.Schema{Type: huma.TypeArray, Items: &huma.Schema{AnyOf: []*huma.Schema{schema, schemas.Schema(typeOf[api.Named](), true, "")}}}
-		object := &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{"jobs": list, "prune": {Type: huma.TypeBoolean}}}
-		schema = &huma.Schema{OneOf: []*huma.Schema{list, object}}
 	case bodyFile:
-		media, schema = "multipart/form-data", &huma.Schema{
-			Type: huma.TypeObject, Properties: map[string]*huma.Schema{"file": {Type: huma.TypeString, Format: "binary"}}, Required: []string{"file"},
-		}
+		media, schema = "multipart/form-data", &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{"file": schema}, Required: []string{"file"}}
 	case bodyStream:
-		media, schema = octets, &huma.Schema{Type: huma.TypeString, Format: "binary"}
+		media = octets
 	case bodyOutput:
-		media, schema = plainText, &huma.Schema{Type: huma.TypeString}
+		media, schema = plainText, textSchema()
 	case bodyValues:
-		schema = &huma.Schema{Type: huma.TypeObject, Description: "values by name"}
-	case bodyJob:
+		schema = &huma.Schema{Type: huma.TypeObject, AdditionalProperties: true, Description: "values by name"}
 	default:
 		schema = schemas.Schema(bodyTypes[kind], true, "")
 	}
-	body := &huma.RequestBody{Required: kind != bodyOptionalJobs && kind != bodyValues && kind != bodyOutput, Content: map[string]*huma.MediaType{media: {Schema: schema}}}
-	if kind == bodyJob || kind == bodyNamed || kind == bodyJobs || kind == bodyOptionalJobs {
-		body.Content["application/yaml"] = body.Content[media]
+	switch kind {
+	case bodyJob, bodyNamed:
+		body.Description = "also accepted as application/yaml"
+	case bodyJobs, bodyOptionalJobs:
+		body.Description = "also accepted as application/yaml, or as the list alone, which may contain named definitions such as calendars"
 	}
+	body.Content = map[string]*huma.MediaType{media: {Schema: schema}}
 	return body
 }
 
@@ -187,7 +211,7 @@ var inPath = regexp.MustCompile(`\{(\w+)\}`)
 
 func operationParams(op operation) (all []*huma.Param) {
 	for _, found := range inPath.FindAllStringSubmatch(op.path, -1) {
-		all = append(all, &huma.Param{Name: found[1], In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeString}})
+		all = append(all, &huma.Param{Name: found[1], In: "path", Required: true, Schema: textSchema()})
 	}
 	if op.handler.params != nil {
 		all = append(all, describeParams(op.handler.params)...)
@@ -206,5 +230,3 @@ func (a *API) openapi(c *call) error {
 	c.w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	return c.send(http.StatusOK, text)
 }
-
-func marshalDocument(version string) ([]byte, error) { return json.Marshal(document(version)) }

@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -25,45 +24,54 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// The document has every option that validation knows, and marks the required ones.
-func TestTheDocumentKnowsEveryOption(t *testing.T) {
-	type schema struct {
-		Required   []string
-		Properties map[string]struct{ Description string }
-	}
+// What a later release adds must not break a generated client, and each choice of types would become a class.
+func TestThePublishedSchemasAreOpenAndPlain(t *testing.T) {
 	doc := as[struct {
-		Components struct{ Schemas map[string]schema }
-	}](newWorld(t).a.ask("GET", "/openapi.json", ""))
-	lists := []any{[]any{"A: b", 7.}}
-	samples := map[orrery.OptionKind][]any{ // accepted in place of a string
-		orrery.OptionSwitch: {true}, orrery.OptionShell: {true}, orrery.OptionDuration: {1.5}, orrery.OptionSize: {7.}, orrery.OptionNumber: {7.},
-		orrery.OptionCodes: append(lists, 7.), orrery.OptionStatuses: append(lists, 7.), orrery.OptionCommand: lists, orrery.OptionServers: lists,
-		orrery.OptionHeaders: append(lists, map[string]any{"A": "b"}), orrery.OptionVariables: append(lists, map[string]any{"A": "b"}), orrery.OptionJSON: append(lists, map[string]any{"A": "b"}),
-	}
-	schemas := httpapi.Document().Components.Schemas
-	for prefix, sets := range map[string][]*orrery.OptionSet{"ExecutorOptions-": orrery.ExecutorSets(), "ProcessorOptions-": orrery.ProcessorSets()} {
-		for _, set := range sets {
-			s := doc.Components.Schemas[prefix+set.Name]
-			required := 0
-			for _, o := range set.Options {
-				if !strings.HasPrefix(s.Properties[o.Name].Description, o.About) {
-					t.Errorf("%s.%s is described as %q", set.Name, o.Name, s.Properties[o.Name].Description)
-				}
-				for _, value := range append(samples[o.Kind], cmp.Or(o.Default, append(o.Words, "text")[0])) {
-					found := &huma.ValidateResult{}
-					huma.Validate(schemas, schemas.Map()[prefix+set.Name].Properties[o.Name], huma.NewPathBuffer(nil, 0), huma.ModeWriteToServer, value, found)
-					if len(found.Errors) > 0 {
-						t.Errorf("%s.%s may not be %v: %v", set.Name, o.Name, value, found.Errors)
-					}
-				}
-				if o.Required {
-					required++
-				}
-			}
-			if len(s.Properties) != len(set.Options) || len(s.Required) != required {
-				t.Errorf("%s: %d options, of which %v are required", set.Name, len(s.Properties), s.Required)
-			}
+		Components struct{ Schemas json.RawMessage }
+	}](newWorld(t).a.ask("GET", "/openapi.json", "").want(200, `"openapi":"3.1.0"`))
+	for part, want := range map[string]int{
+		`"additionalProperties":false`: 0, `"enum":`: 0, `"oneOf":`: 0,
+		`"anyOf":`: 2, // amounts are numbers or sizes
+		`known values: [\"failure\",\"recovery\",\"missed\",\"slow\",\"late\"]`: 2, `known values: [\"one\",\"all\"]`: 1,
+	} {
+		if got := strings.Count(string(doc.Components.Schemas), part); got != want {
+			t.Errorf("%s occurs %d times, want %d", part, got, want)
 		}
+	}
+}
+
+// Responses have results in their headers, which generated clients only show if they are described.
+func TestResponseHeadersAreDescribed(t *testing.T) {
+	w := atWork(t)
+	for _, c := range []struct{ method, route, query, header string }{
+		{"POST", "/v1/jobs/{job}/run", "", "X-Orrery-Execution"},
+		{"POST", "/v1/jobs/{job}", "?wait=1m", "X-Orrery-Outcome"},
+		{"GET", "/v1/jobs", "", "X-Total-Count"},
+		{"GET", "/v1/jobs/{job}", "", "ETag"},
+		{"GET", "/v1/jobs/{job}", "", "X-Orrery-Index"},
+		{"GET", "/v1/calendars/{name}", "", "ETag"},
+		{"GET", "/v1/executions", "?limit=1", "X-Orrery-More"},
+		{"GET", "/v1/jobs/{job}/executions/{id}/output", "", "X-Orrery-Follow"},
+	} {
+		item := httpapi.Document().Paths[c.route]
+		op := map[string]*huma.Operation{"GET": item.Get, "POST": item.Post}[c.method]
+		r := w.a.ask(c.method, strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a").Replace(c.route)+c.query, "").want(200, "")
+		if described := op.Responses["200"].Headers[c.header] != nil; !described || r.header.Get(c.header) == "" {
+			t.Errorf("%s %s: %s is %q; described: %t", c.method, c.route, c.header, r.header.Get(c.header), described)
+		}
+	}
+}
+
+// Clients that ask for JSON get it for errors too, but otherwise count as Dkron's.
+func TestErrorsForClientsThatAcceptJSON(t *testing.T) {
+	w := newWorld(t)
+	const text = "Job validation failed: can't parse job schedule"
+	bad := job("a", "true", `"schedule":"@at badtime"`)
+	if p := as[api.Problem](w.a.ask("POST", "/v1/jobs", bad, "Accept: application/json")); p.Code != orrery.Invalid || !strings.HasPrefix(p.Detail, text) {
+		t.Errorf("%+v", p)
+	}
+	if r := w.a.ask("POST", "/v1/jobs", bad, "Accept: */*"); !strings.HasPrefix(r.body, text) {
+		t.Errorf("curl gets %s", r.body)
 	}
 }
 
@@ -89,7 +97,10 @@ func TestDocumentSummary(t *testing.T) {
 					}
 				}
 			}
-			fmt.Fprintf(&got, "%s %s: %s, %s: %s\n", o.method, at, o.OperationID, scope, o.Summary)
+			fmt.Fprintf(&got, "%s %s: %s.%s, %s: %s\n", o.method, at, o.Tags[0], o.OperationID, scope, o.Summary)
+			if o.Extensions["x-internal"] == true {
+				got.WriteString("  internal\n")
+			}
 			for _, p := range o.Parameters {
 				fmt.Fprintf(&got, "  %s %s: %s %v, required %t, empty %t\n", p.In, p.Name, p.Schema.Type, p.Schema.Enum, p.Required, p.AllowEmptyValue)
 			}
@@ -97,7 +108,7 @@ func TestDocumentSummary(t *testing.T) {
 				fmt.Fprintf(&got, "  body: %s, required %t\n", mediaOf(t, o.RequestBody.Content), o.RequestBody.Required)
 			}
 			for _, status := range slices.Sorted(maps.Keys(o.Responses)) {
-				if line := fmt.Sprintf("  %s: %s\n", status, mediaOf(t, o.Responses[status].Content)); status != "default" || !strings.Contains(got.String(), line) {
+				if line := fmt.Sprintf("  %s: %s\n", status, mediaOf(t, o.Responses[status].Content)); !strings.HasSuffix(status, "XX") || !strings.Contains(got.String(), line) {
 					got.WriteString(line)
 				}
 			}

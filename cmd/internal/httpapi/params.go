@@ -254,7 +254,7 @@ func describeParams(t reflect.Type) (all []*huma.Param) {
 		case bool, *bool:
 			d.Schema.Type, d.AllowEmptyValue = huma.TypeBoolean, true
 		case map[string]string:
-			d.Name += "[key]"
+			d.Style, d.Explode, d.Schema = "deepObject", new(true), &huma.Schema{Type: huma.TypeObject, AdditionalProperties: d.Schema}
 		}
 		for value := range strings.FieldsFuncSeq(p.Tag.Get("enum")+p.Tag.Get("values"), func(r rune) bool { return r == ',' }) {
 			d.Schema.Enum = append(d.Schema.Enum, value)

@@ -482,7 +482,7 @@ func (m *member) holdAgainstDocument(method, path string, r reply) {
 			return
 		}
 		if described == nil {
-			described = op.Responses["default"]
+			described = op.Responses[fmt.Sprintf("%dXX", r.status/100)]
 		}
 		media := described.Content[strings.Split(kind, ";")[0]]
 		if media == nil { // a 404 or 503 with a JSON body, as in Dkron
