@@ -27,6 +27,7 @@ proto: ## generate Go code from proto/orrery.proto
 
 .PHONY: golden
 golden: ## regenerate all golden files; review the diff
+	go test ./cmd/internal/api -run TestClientTypes -update
 	go test . ./cmd/internal/api ./cmd/internal/config ./cmd/internal/httpapi ./cmd/internal/notify ./cmd/internal/observe ./cmd/internal/rehearse ./cmd/internal/web ./cmd/orrery ./cmd/sim ./netsim ./sim ./sim/scenario ./store -update
 
 .PHONY: zoneinfo

@@ -2,14 +2,18 @@ package orrery_test
 
 import (
 	"bytes"
+	"flag"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/printer"
 	"go/token"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -30,7 +34,7 @@ func released(t *testing.T, name string) []string {
 
 // Every released name keeps its type or signature, and no released interface gains a method.
 func TestReleasedNamesAreExported(t *testing.T) {
-	now := exported(t)
+	now := exported(t, ".")
 	interfaces, methods := map[string]bool{}, map[string]bool{}
 	for _, line := range released(t, "api.txt") {
 		if !now[line] {
@@ -63,11 +67,37 @@ func TestScenariosOfTheFirstReleaseAreThere(t *testing.T) {
 	}
 }
 
-// exported lists what packages outside of cmd export, in the form of testdata/released/api.txt.
-func exported(t *testing.T) map[string]bool {
+// The file lists the names of the public client. -update adds new ones, but removes none.
+func TestTheClientOnlyGainsNames(t *testing.T) {
+	const file = "cmd/client/testdata/surface.txt"
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := exported(t, "cmd/client")
+	added := maps.Clone(now)
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSpace(line); !now[line] {
+			t.Errorf("gone or changed: %s", line)
+		}
+		delete(added, line)
+	}
+	if update := flag.Lookup("update").Value.String() == "true"; update && !t.Failed() { // the flag is declared in package orrery
+		err = os.WriteFile(file, []byte(strings.Join(slices.Sorted(maps.Keys(now)), "\n")+"\n"), 0o644)
+	} else if len(added) > 0 {
+		err = fmt.Errorf("new names, which make golden adds to %s: %q", file, slices.Sorted(maps.Keys(added)))
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// exported lists what the packages below root export, in the form of testdata/released/api.txt. It does not descend
+// into cmd.
+func exported(t *testing.T, root string) map[string]bool {
 	t.Helper()
 	all, fset := map[string]bool{}, token.NewFileSet()
-	err := filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
 		p = filepath.ToSlash(p)
 		switch {
 		case err != nil:
