@@ -363,6 +363,13 @@ func TestWait(t *testing.T) {
 	}
 }
 
+func TestFollowSaysWhenTheOutputIsGone(t *testing.T) {
+	test(t, client.Options{}, replies{reply(404, "gone"), ok(`{"state":"failed","execution":"7"}`)}, func(t *testing.T, m *member) {
+		wantCode(t, m.Follow(t.Context(), client.Run{Job: "j", ID: "7", Key: "k"}, io.Discard), "")
+		equal(t, m.notices, "the output of execution 7 is no longer kept")
+	})
+}
+
 // Each reason is reported once, and none if the execution starts promptly.
 func TestWaitSaysWhatDelaysARun(t *testing.T) {
 	var start time.Time

@@ -55,7 +55,7 @@ func (c *Client) Follow(ctx context.Context, run Run, w io.Writer) error {
 type Update struct {
 	Kind    UpdateKind
 	Part    Execution // as last read
-	Attempt int       // from 1; 0 for PartEnded
+	Attempt int       // from 1; 0 if it concerns the whole part
 	Stream  string    // for Output: stdout or stderr
 	At      time.Time // for Output: when it was written
 	Data    []byte
@@ -112,6 +112,12 @@ func (w *watcher) watch(ctx context.Context) error {
 			w.run.ID = b.Execution
 			return w.watch(ctx)
 		case x.Closed():
+			if w.output && x.ID != "" {
+				err = w.yield(Update{Kind: OutputLost, Part: x, Data: fmt.Appendf(nil, "the output of execution %s is no longer kept", x.ID)})
+			}
+			if err != nil {
+				return err
+			}
 			return w.yield(Update{Kind: PartEnded, Part: x})
 		case !pause(ctx, since):
 			return errorf(Unavailable, "stopped waiting: the booking stays").because(ctx.Err())
