@@ -17,6 +17,8 @@ type Placement struct {
 
 	Uses   map[string]int64 // what it needs of each member; the caller removes the cluster's resources
 	Params bool             // a member must know parameters
+
+	Confinement *Confinement // set by the caller, who knows the job's scope
 }
 
 // Candidate is an alive member, as seen by Choose.
@@ -29,7 +31,10 @@ type Candidate struct {
 	Drains    bool     // it is draining and gets no new work
 
 	Has, Used map[string]int64 // its resources other than slots
-	NoParams  bool             // it is of a release that knows no parameters
+	NoParams  bool             // it is of a release that knows no parameters, and no scopes
+
+	RunAs        string // as configured: the users that it runs jobs as, comma-separated
+	UsersUnknown bool   // RunAs is not known, and taken to list every user
 }
 
 // Placement returns where the job runs. With CompatDkron or cfg.DkronPlacement, a job whose tags
@@ -183,7 +188,7 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 
 // able reports whether a member could do the work if it were idle.
 func (p Placement) able(c *Candidate) bool {
-	return c.offers(p.Executor) && !(p.Params && c.NoParams) && (len(p.Uses) == 0 || p.exceeds(c) == "")
+	return c.offers(p.Executor) && !(p.Params && c.NoParams) && (len(p.Uses) == 0 || p.exceeds(c) == "") && (p.Confinement == nil || p.Confinement.Admits(*c))
 }
 
 func (c *Candidate) slotsFull() bool { return c.Slots > 0 && c.Running >= c.Slots }
@@ -229,6 +234,12 @@ func (p Placement) required() []requiredTag {
 	for key, tag := range p.Tags {
 		required = append(required, requireTag(key, tag))
 	}
+	return required
+}
+
+func (p Placement) sortedRequired() []requiredTag {
+	required := p.required()
+	slices.SortFunc(required, func(a, b requiredTag) int { return strings.Compare(a.key, b.key) })
 	return required
 }
 
@@ -306,14 +317,13 @@ const (
 )
 
 // Shortfall explains in one sentence why Choose returns no members: none has the tags (with
-// what the closest ones have instead), none of those offers the executor, or they are draining
-// or full. It returns "" if Choose finds members.
+// what the closest ones have instead), none of those offers the executor or is in the scope, or
+// they are draining or full. It returns "" if Choose finds members.
 func (p Placement) Shortfall(candidates []Candidate) string {
 	if len(candidates) == 0 {
 		return "no member is alive"
 	}
-	required := p.required()
-	slices.SortFunc(required, func(a, b requiredTag) int { return strings.Compare(a.key, b.key) })
+	required := p.sortedRequired()
 	match := slices.DeleteFunc(slices.Clone(candidates), func(c Candidate) bool { has, _ := matchAll(required, c.Tags); return !has })
 	if len(match) == 0 {
 		return describeMissingTags(required, candidates)
@@ -321,6 +331,11 @@ func (p Placement) Shortfall(candidates []Candidate) string {
 	offer := slices.DeleteFunc(slices.Clone(match), func(c Candidate) bool { return !c.offers(p.Executor) })
 	if len(offer) == 0 {
 		return "no matching member offers the executor " + shortText(p.Executor) + ": " + namesOf(match)
+	}
+	if c := p.Confinement; c != nil {
+		if offer = slices.DeleteFunc(offer, func(m Candidate) bool { return !c.hasTags(m.Tags) }); len(offer) == 0 {
+			return "in scope " + c.Scope + ", " + describeMissingTags(Placement{Tags: c.Members}.sortedRequired(), match)
+		}
 	}
 	first := slices.MinFunc(offer, func(a, b Candidate) int { return strings.Compare(a.Member, b.Member) })
 	if offer = slices.DeleteFunc(offer, func(c Candidate) bool { return !p.able(&c) }); len(offer) == 0 {
@@ -345,8 +360,7 @@ func (p Placement) Shortfall(candidates []Candidate) string {
 // Against returns why a candidate cannot run the work, as a phrase to follow its name, such as
 // "is full". It returns "" if the candidate can.
 func (p Placement) Against(c Candidate) string {
-	required := p.required()
-	slices.SortFunc(required, func(a, b requiredTag) int { return strings.Compare(a.key, b.key) })
+	required := p.sortedRequired()
 	var unmet []string
 	for _, w := range required {
 		if has, _ := w.matchedBy(c.Tags); !has {
@@ -356,6 +370,8 @@ func (p Placement) Against(c Candidate) string {
 	switch short := p.exceeds(&c); {
 	case len(unmet) > 0:
 		return "lacks the tag " + join(unmet[:min(len(unmet), shownTags)]) + "; it has " + actualTags(required, c.Tags)
+	case !p.Confinement.Admits(c):
+		return p.Confinement.Against(c)
 	case !c.offers(p.Executor):
 		return "lacks the executor " + shortText(p.Executor)
 	case p.Params && c.NoParams:

@@ -37,6 +37,7 @@ type desk struct {
 	seqs    map[string]uint64   // of heartbeats
 	session map[string]uint64
 	has     map[string]map[string]int64 // resources, by member
+	runAs   map[string]string           // by member
 	machine map[string]string           // boot ids, by member
 }
 
@@ -211,7 +212,7 @@ func (k *desk) heartbeat(name string) *orrerypb.Heartbeat {
 	k.seqs[name]++
 	h := &orrerypb.Heartbeat{
 		Member: name, Incarnation: k.incarnationOf(name), Term: k.term, Session: k.session[name], Seq: k.seqs[name],
-		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name], KnowsParams: true, Resources: k.has[name],
+		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name], KnowsParams: true, Resources: k.has[name], RunAs: k.runAs[name],
 	}
 	h.Inventory = h.GetSession() == 0
 	return h

@@ -284,6 +284,9 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 			d.markLost(a, orrery.ReasonRefused)
 		}
 		return
+	case !m.knowsParams && d.catalog.Confinement(a.job) != nil: // its scope was defined since, which this member would ignore
+		d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(orrery.ReasonRefused), Incarnation: a.incarnation})
+		return
 	case m.full() || d.exceeds(m, a):
 		return
 	default:
@@ -339,6 +342,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		Params:         wire.FromGiven(values.Given()),
 		Secrets:        secrets,
 		StartByNs:      d.startBy(a, m),
+		Confinement:    wire.FromConfinement(d.catalog.Confinement(a.job)),
 	})
 }
 
@@ -479,8 +483,7 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 		return
 	}
 	a.refused = true
-	if a.cancelling == "" {
-		m := d.member(a.member)
+	if m := d.member(a.member); a.cancelling == "" && (a.job == nil || d.catalog.Confinement(a.job).Admits(m.candidate())) { // or it had good reason
 		m.refused, m.refusedAt = true, d.env.Boot()
 	}
 	d.markLost(a, orrery.ReasonRefused)

@@ -77,7 +77,7 @@ func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 func (m *member) candidate() orrery.Candidate {
 	return orrery.Candidate{
 		Member: m.name, Tags: m.roster.Tags, Running: m.load + m.reserved,
-		Slots: m.capacity, Executors: m.executors, Has: m.resources, NoParams: !m.knowsParams,
+		Slots: m.capacity, Executors: m.executors, Has: m.resources, NoParams: !m.knowsParams, RunAs: m.runAs,
 	}
 }
 
@@ -126,6 +126,9 @@ type reservation struct {
 func (d *Dispatcher) choose(p orrery.Placement, candidates []orrery.Candidate, key uint64) []reservation {
 	if d.env.Knob(KnobIgnoreTags) {
 		p.Tags = nil
+	}
+	if d.env.Knob(KnobIgnoreScope) {
+		p.Confinement = nil
 	}
 	return d.reserve(candidates, p.Choose(candidates, key), costOf(p.Executor))
 }
@@ -281,7 +284,7 @@ func (d *Dispatcher) endSweep() {
 // placeReady chooses all members of an execution.
 func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candidate) bool {
 	x := je.Execution
-	p := je.Definition.Job.Placement(d.config)
+	p := d.catalog.Placement(&je.Definition.Job, d.config)
 	candidates = preferred(candidates, p, x.GetPrefers())
 	places := d.choose(p, candidates, x.GetId())
 	if places == nil {

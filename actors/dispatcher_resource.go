@@ -95,6 +95,9 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 	}
 	job := &je.Definition.Job
 	shape := fmt.Sprintf("%v %q %q %q %d %d %t", job.Uses, job.Tags, job.Executor, x.GetPrefers(), job.Targets, job.Compat, job.TakesParams())
+	if scope := job.Scope(); scope != "" { // it may be defined at any time
+		shape += fmt.Sprintf(" %q %q", scope, job.ExecutorConfig["su"])
+	}
 	if l.byShape[shape] == nil {
 		l.byShape[shape] = &line{shape: shape, def: je.Definition, prefers: x.GetPrefers(), lackedAt: math.MinInt64}
 	}
@@ -162,7 +165,7 @@ func (d *Dispatcher) takeOverdue(id orrery.ExecutionID) bool {
 
 // placement returns where a job runs, with what it uses of each member. Slots are in units of cost.
 func (d *Dispatcher) placement(job *orrery.Job) orrery.Placement {
-	p := job.Placement(d.config)
+	p := d.catalog.Placement(job, d.config)
 	if len(job.Uses) > 0 {
 		p.Uses = maps.Clone(job.Uses)
 		maps.DeleteFunc(p.Uses, func(name string, _ int64) bool {

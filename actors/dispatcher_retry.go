@@ -137,7 +137,7 @@ func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
 // RetryDifferent, that of the previous attempt.
 func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []string {
 	job := &r.read.Definition.Job
-	p := job.Placement(d.config)
+	p := d.catalog.Placement(job, d.config)
 	slots := r.read.Execution.GetSlots()
 	before := slots[r.slot].GetMember()
 	var avoid []string
@@ -149,7 +149,7 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 	matching := slices.DeleteFunc(slices.Clone(candidates), func(c orrery.Candidate) bool {
 		return !p.Matches(c.Tags) && !d.env.Knob(KnobIgnoreTags)
 	})
-	one := orrery.Placement{Executor: p.Executor, Params: p.Params} // a tag's count is for all slots together
+	one := orrery.Placement{Executor: p.Executor, Params: p.Params, Confinement: p.Confinement} // a tag's count is for all slots together
 	switch {
 	case d.stays(r):
 		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member != before })

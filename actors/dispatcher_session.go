@@ -33,6 +33,7 @@ type member struct {
 
 	capacity     int // 0: no limit
 	executors    []string
+	runAs        string
 	resources    map[string]int64
 	knowsParams  bool
 	server       bool   // by its heartbeats

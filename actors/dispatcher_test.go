@@ -69,13 +69,14 @@ func (k *desk) heartbeatWithSlots(name string, slots uint32) *orrerypb.Heartbeat
 // must get a value here.
 func TestRunAttemptSetsEveryField(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
+	k.defineShop("shop")
 	k.forget()
 	parents := []*orrerypb.Parent{{Job: "first", Execution: 6, Outcome: uint32(orrery.OutcomeFailed), Output: []byte("output")}}
 	k.d.sendRun(&attempt{
 		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1", incarnation: 1, restartable: true,
 		job: &orrery.Job{
 			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive,
-			ExecutorConfig: map[string]string{"command": "true"}, Params: orrery.Params{"n": {Default: new("1")}},
+			ExecutorConfig: map[string]string{"command": "true"}, Params: orrery.Params{"n": {Default: new("1")}}, Metadata: inShop,
 		},
 		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Date: 11, Cause: uint32(orrery.CauseChain), Parents: parents},
 		record: &orrerypb.JobRecord{Job: &orrerypb.Job{

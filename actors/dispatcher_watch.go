@@ -2,9 +2,13 @@ package actors
 
 import (
 	"fmt"
+	"hash/crc32"
 	"maps"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -15,18 +19,19 @@ type watches struct {
 	all   []store.Watched
 	stale bool   // they must be read again
 	ref   uint64 // of the pending query
-	among string // the members that they were last handed out to
+	among string // the members that they were last handed out to, and the revision of the scopes
 }
 
 // listeners is how many members listen to a broker, so that messages still arrive when one fails.
 const listeners = 2
 
-// MemberReported is emitted by the leader when a member's heartbeats report other resources or problems
-// than before. The maps must not be modified.
+// MemberReported is emitted by the leader when a member's heartbeats report other resources, users or
+// problems than before. The maps must not be modified.
 type MemberReported struct {
 	Member        string
 	Resources     map[string]int64
 	WatchProblems map[string]string // by job
+	RunAs         string
 }
 
 // checkWatches reads the watches if they have changed, or hands them out again if the members have.
@@ -48,7 +53,7 @@ func (d *Dispatcher) watchesRead(m WatchesRead) {
 // handOutWatches computes the list of each present member. Load plays no part, so that the lists are stable.
 func (d *Dispatcher) handOutWatches() {
 	candidates := idle(d.candidates())
-	among := fmt.Sprint(candidates)
+	among := fmt.Sprint(candidates, d.catalog.Revision())
 	if among == d.watches.among {
 		return
 	}
@@ -64,6 +69,7 @@ func (d *Dispatcher) handOutWatches() {
 			first := int(w.Watch.GetUid() % uint64(len(names)))
 			names = append(names, names...)[first : first+listeners]
 		}
+		w = confined(w, p.Confinement)
 		for _, name := range names {
 			list := d.members[name].watches
 			list.Watches, list.Hash = append(list.Watches, w.Watch), list.Hash+w.Hash
@@ -71,11 +77,21 @@ func (d *Dispatcher) handOutWatches() {
 	}
 }
 
-// reported handles what a heartbeat says about a member's resources and watches.
+// confined returns a watch whose files are read as the user of its job.
+func confined(w store.Watched, c *orrery.Confinement) store.Watched {
+	if c != nil {
+		w.Watch = proto.CloneOf(w.Watch)
+		w.Watch.Confinement = wire.FromConfinement(c)
+		w.Hash *= 2*uint64(crc32.ChecksumIEEE([]byte(c.User))) + 1 // odd, so that no bit is lost
+	}
+	return w
+}
+
+// reported handles what a heartbeat says about a member's resources, users and watches.
 func (d *Dispatcher) reported(m *member, h *orrerypb.Heartbeat) {
-	if m.knowsParams = h.GetKnowsParams(); !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, h.GetWatchProblems()) {
-		m.resources, m.problems = h.GetResources(), h.GetWatchProblems()
-		d.env.Emit(MemberReported{m.name, m.resources, m.problems})
+	if m.knowsParams = h.GetKnowsParams(); !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, h.GetWatchProblems()) || m.runAs != h.GetRunAs() {
+		m.resources, m.problems, m.runAs = h.GetResources(), h.GetWatchProblems(), h.GetRunAs()
+		d.env.Emit(MemberReported{m.name, m.resources, m.problems, m.runAs})
 	}
 	list := m.watches
 	if w := d.watches; len(w.all) == 0 && !w.stale && w.ref == 0 {

@@ -62,6 +62,9 @@ type ExecutorBoot struct {
 	Resources map[string]int64 // that the member has, besides slots
 	NoParams  bool             // it behaves like a release without parameters and watches
 	Watcher   bool             // the member has a Watcher
+
+	RunAs string            // the users that it runs jobs as, comma-separated; "": the agent's
+	Tags  map[string]string // until the Roster reports others
 }
 
 // overload is how many times its slots an Executor accepts before it refuses. The Dispatcher
@@ -181,7 +184,10 @@ func (x *Executor) Receive(msg any) {
 	case Offer:
 		x.boot.Executors = m.Executors
 		x.beat()
-	case MemberChanged: // only the Dispatcher uses tags
+	case MemberChanged:
+		if m.Member.Name == x.env.Self() && m.Member.Incarnation == x.env.Incarnation() && m.Member.Tags != nil {
+			x.boot.Tags = m.Member.Tags
+		}
 	case *orrerypb.HeartbeatGranted:
 		x.granted(m)
 	case *orrerypb.Watches:
@@ -306,6 +312,7 @@ func (x *Executor) heartbeat() {
 		KnowsParams:   !x.boot.NoParams,
 		Watching:      x.watching,
 		WatchProblems: x.problems,
+		RunAs:         x.boot.RunAs,
 	}
 	if x.draining {
 		h.Executors = noExecutor

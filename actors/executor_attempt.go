@@ -30,7 +30,7 @@ func (x *Executor) runAttempt(m *orrerypb.RunAttempt) {
 		x.env.Emit(ProbeStartWithoutLease)
 		return
 	}
-	if !x.canAccept(m.GetExecutor()) {
+	if !x.canAccept(m.GetExecutor()) || !x.inScope(m) {
 		x.bar(m.GetAttempt(), orrery.ReasonRefused)
 		return
 	}
@@ -86,6 +86,16 @@ func (x *Executor) canAccept(executor string) bool {
 		}
 	}
 	return x.boot.Slots == 0 || busy < overload*processCost*x.boot.Slots
+}
+
+// inScope reports whether the scope of an attempt admits this member. It did when the attempt was placed, but
+// the scope or the member's tags may have changed since.
+func (x *Executor) inScope(m *orrerypb.RunAttempt) bool {
+	if x.boot.NoParams || wire.ToConfinement(m.GetConfinement()).Admits(orrery.Candidate{Tags: x.boot.Tags, RunAs: x.boot.RunAs}) {
+		return true
+	}
+	x.env.Emit(ProbeOutsideScope)
+	return x.env.Knob(KnobStartOutsideScope)
 }
 
 // start passes an attempt to the supervisor.

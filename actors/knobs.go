@@ -27,6 +27,8 @@ const (
 	KnobOvertakeInLine        = "overtake-in-line"
 	KnobServeLatestFirst      = "serve-latest-first"
 	KnobPlaceOnPausedMember   = "place-on-paused-member"
+	KnobIgnoreScope           = "ignore-scope"
+	KnobStartOutsideScope     = "start-outside-scope"
 
 	KnobForgetDue                   = "forget-due"
 	KnobForgetSlow                  = "forget-slow"
@@ -70,6 +72,8 @@ var Knobs = append(orrery.Knobs{
 	{Name: KnobMissAtOnce, Component: "Dispatcher", Breaks: "the dispatcher counts a due time as missed if no member is found by the next tick"},
 	{Name: KnobKeepLostSlot, Component: "Dispatcher", Breaks: "the slot of a lost attempt is never freed"},
 	{Name: KnobPlaceOnPausedMember, Component: "Dispatcher", Breaks: "the dispatcher places attempts on members in a pause"},
+	{Name: KnobIgnoreScope, Component: "Dispatcher", Breaks: "the dispatcher chooses members regardless of a job's scope"},
+	{Name: KnobStartOutsideScope, Component: "Executor", Breaks: "the executor starts an attempt whose scope no longer admits its member"},
 	{Name: KnobIgnoreCapacity, Component: "Dispatcher", Breaks: "the dispatcher ignores the capacities of the cluster's resources"},
 	{Name: KnobIgnoreMemberResources, Component: "Dispatcher", Breaks: "the dispatcher ignores how much of a member's resources is in use"},
 	{Name: KnobHoldInBackoff, Component: "Dispatcher", Breaks: "the resources of an attempt that did not succeed are never freed"},

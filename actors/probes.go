@@ -91,6 +91,7 @@ const (
 	ProbeGainedBeforeLost       Probe = "store-gained-before-lost"
 	ProbeTimeUnknown            Probe = "store-time-unknown"
 
+	ProbeOutsideScope       Probe = "executor-outside-scope"
 	ProbeStartWithoutLease  Probe = "executor-start-without-lease"
 	ProbeCancelBeforeRun    Probe = "executor-cancel-before-run"
 	ProbeForeignIncarnation Probe = "executor-foreign-incarnation"
@@ -206,6 +207,7 @@ var Probes = orrery.Probes{
 	{Name: string(ProbeGainedBeforeLost), Component: "Store", Marks: "a leadership is gained before the loss of the previous one was reported"},
 	{Name: string(ProbeTimeUnknown), Component: "Store", Marks: "a new leader does not know the cluster's time"},
 
+	{Name: string(ProbeOutsideScope), Component: "Executor", Marks: "an attempt is to start whose scope no longer admits the member"},
 	{Name: string(ProbeStartWithoutLease), Component: "Executor", Marks: "an attempt is to start after the lease has expired"},
 	{Name: string(ProbeCancelBeforeRun), Component: "Executor", Marks: "a cancel overtook its attempt"},
 	{Name: string(ProbeForeignIncarnation), Component: "Executor", Marks: "an attempt arrives that was assigned to the previous agent"},

@@ -37,7 +37,7 @@ type Named struct {
 // Actors returns the actors of a member in the order to start them: receivers before their
 // senders. Each gets Start first.
 func (p Ports) Actors() []Named {
-	p.Executor.Watcher = p.Sources != nil
+	p.Executor.Watcher, p.Executor.Tags = p.Sources != nil, p.Roster.Member.Tags
 	everywhere := []Named{
 		{GatewayName, func(env Env) Actor { return NewGateway(env, p.Server, p.Log) }},
 		{ExecutorName, func(env Env) Actor { return NewExecutor(env, p.Disk, p.Supervisor, p.Executor) }},

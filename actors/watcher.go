@@ -27,8 +27,8 @@ import (
 //   - drops a message that was not acknowledged;
 //   - changes the key of a message, unless the broker has no name for it.
 type Sources interface {
-	// Scan lists the files that match a pattern. The answer is Scanned.
-	Scan(ref uint64, pattern string)
+	// Scan lists the files that match a pattern, as the user of a confinement, which may be nil. The answer is Scanned.
+	Scan(ref uint64, pattern string, as *orrerypb.Confinement)
 	// Listen subscribes to a broker. The answers are Listening, any number of MessageArrived, and
 	// ListenEnded, which may also come first. The trigger must not be modified.
 	Listen(ref uint64, trigger *orrerypb.WatchedTrigger)

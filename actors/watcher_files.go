@@ -89,7 +89,7 @@ func (a *Watcher) scan(w *watch) {
 		w.ref = a.newRef(w)
 	}
 	f.scanning, f.began = true, a.env.Boot()
-	a.sources.Scan(w.ref, f.pattern)
+	a.sources.Scan(w.ref, f.pattern, w.spec.GetConfinement())
 	a.wait(w, scanOverdue)
 }
 

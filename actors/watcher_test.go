@@ -20,7 +20,9 @@ type watcherWorld struct {
 	problems map[string]string
 }
 
-func (w *watcherWorld) Scan(ref uint64, _ string) { w.ref, w.calls = ref, append(w.calls, "scan") }
+func (w *watcherWorld) Scan(ref uint64, _ string, _ *orrerypb.Confinement) {
+	w.ref, w.calls = ref, append(w.calls, "scan")
+}
 func (w *watcherWorld) Listen(ref uint64, _ *orrerypb.WatchedTrigger) {
 	w.ref, w.calls = ref, append(w.calls, "listen")
 }

@@ -75,7 +75,7 @@ func (p sourcesPort) rarely(what string) bool {
 
 func (p sourcesPort) answer(msg any) { p.agent.host.post(actors.WatcherName, msg) }
 
-func (p sourcesPort) Scan(ref uint64, pattern string) {
+func (p sourcesPort) Scan(ref uint64, pattern string, _ *orrerypb.Confinement) {
 	m, w := p.agent.member, p.agent.member.world
 	p.later(func() {
 		scanned := actors.Scanned{Ref: ref}

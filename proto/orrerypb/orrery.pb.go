@@ -9663,9 +9663,10 @@ type Heartbeat struct {
 	ClockSet      uint64                 `protobuf:"varint,16,opt,name=clock_set,json=clockSet,proto3" json:"clock_set,omitempty"`                                                                                         // from the state of the leader that sent that grant
 	GrantedNs     int64                  `protobuf:"varint,17,opt,name=granted_ns,json=grantedNs,proto3" json:"granted_ns,omitempty"`                                                                                      // sent_ns of the latest heartbeat that was granted; 0: not reported by older members
 	Resources     map[string]int64       `protobuf:"bytes,18,rep,name=resources,proto3" json:"resources,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`                             // that the member has, besides slots
-	KnowsParams   bool                   `protobuf:"varint,19,opt,name=knows_params,json=knowsParams,proto3" json:"knows_params,omitempty"`                                                                                // it passes parameters to attempts, and can watch
+	KnowsParams   bool                   `protobuf:"varint,19,opt,name=knows_params,json=knowsParams,proto3" json:"knows_params,omitempty"`                                                                                // it passes parameters to attempts, can watch, and checks confinements
 	Watching      uint64                 `protobuf:"varint,20,opt,name=watching,proto3" json:"watching,omitempty"`                                                                                                         // hash of its Watches
 	WatchProblems map[string]string      `protobuf:"bytes,21,rep,name=watch_problems,json=watchProblems,proto3" json:"watch_problems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by job
+	RunAs         string                 `protobuf:"bytes,60,opt,name=run_as,json=runAs,proto3" json:"run_as,omitempty"`                                                                                                   // as configured
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9845,6 +9846,13 @@ func (x *Heartbeat) GetWatchProblems() map[string]string {
 		return x.WatchProblems
 	}
 	return nil
+}
+
+func (x *Heartbeat) GetRunAs() string {
+	if x != nil {
+		return x.RunAs
+	}
+	return ""
 }
 
 // HeldAttempt is an attempt that a member knows of: running, or ended and not yet
@@ -10084,6 +10092,7 @@ type WatchedTrigger struct {
 	Secrets       map[string][]byte      `protobuf:"bytes,5,rep,name=secrets,proto3" json:"secrets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the trigger, as in RunAttempt
 	SinceNs       int64                  `protobuf:"varint,6,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`                                                           // since when the job has had it
 	EachMember    bool                   `protobuf:"varint,7,opt,name=each_member,json=eachMember,proto3" json:"each_member,omitempty"`                                                  // the job runs on all members, so each has its own files
+	Confinement   *Confinement           `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"`                                                                  // of its job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10165,6 +10174,13 @@ func (x *WatchedTrigger) GetEachMember() bool {
 		return x.EachMember
 	}
 	return false
+}
+
+func (x *WatchedTrigger) GetConfinement() *Confinement {
+	if x != nil {
+		return x.Confinement
+	}
+	return nil
 }
 
 // NotLeader: the reply of a member that got a message for the leader. leader may be "".
@@ -10355,6 +10371,7 @@ type RunAttempt struct {
 	Cluster       string            `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`                         // id of the cluster, to distinguish its attempts from those of others; "": sent by an older leader
 	Date          int32             `protobuf:"varint,21,opt,name=date,proto3" json:"date,omitempty"`                              // that the run is for
 	Params        *Values           `protobuf:"bytes,27,opt,name=params,proto3" json:"params,omitempty"`
+	Confinement   *Confinement      `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"` // by the current definition of its scope; absent: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10543,6 +10560,74 @@ func (x *RunAttempt) GetParams() *Values {
 	return nil
 }
 
+func (x *RunAttempt) GetConfinement() *Confinement {
+	if x != nil {
+		return x.Confinement
+	}
+	return nil
+}
+
+// Confinement mirrors orrery.Confinement.
+type Confinement struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Scope         string                 `protobuf:"bytes,1,opt,name=scope,proto3" json:"scope,omitempty"`
+	Members       map[string]string      `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	User          string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Confinement) Reset() {
+	*x = Confinement{}
+	mi := &file_orrery_proto_msgTypes[109]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Confinement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Confinement) ProtoMessage() {}
+
+func (x *Confinement) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[109]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
+func (*Confinement) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{109}
+}
+
+func (x *Confinement) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Confinement) GetMembers() map[string]string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *Confinement) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
 // AttemptStarted: Executor to Dispatcher: the attempt is durably recorded and starts.
 type AttemptStarted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10556,7 +10641,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10568,7 +10653,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10581,7 +10666,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -10627,7 +10712,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10639,7 +10724,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10652,7 +10737,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -10703,7 +10788,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10715,7 +10800,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10728,7 +10813,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -10772,7 +10857,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10784,7 +10869,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10797,7 +10882,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -10834,7 +10919,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10846,7 +10931,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10859,7 +10944,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -10900,7 +10985,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10912,7 +10997,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10925,7 +11010,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -10952,7 +11037,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10964,7 +11049,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10977,7 +11062,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -11033,7 +11118,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11045,7 +11130,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11058,7 +11143,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -11140,7 +11225,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11152,7 +11237,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11165,7 +11250,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Request) GetRequestId() string {
@@ -11850,7 +11935,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11862,7 +11947,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11875,7 +11960,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -11904,7 +11989,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11916,7 +12001,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11929,7 +12014,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -11958,7 +12043,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11970,7 +12055,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11983,7 +12068,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -12019,7 +12104,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12031,7 +12116,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12044,7 +12129,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -12073,7 +12158,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12085,7 +12170,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12098,7 +12183,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -12139,7 +12224,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12151,7 +12236,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12164,7 +12249,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *JobRequest) GetName() string {
@@ -12195,7 +12280,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12207,7 +12292,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12220,7 +12305,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -12262,7 +12347,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12274,7 +12359,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12287,7 +12372,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RunRequest) GetName() string {
@@ -12320,7 +12405,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12332,7 +12417,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12345,7 +12430,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -12366,7 +12451,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12378,7 +12463,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12391,7 +12476,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -12430,7 +12515,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12442,7 +12527,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12455,7 +12540,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -12512,7 +12597,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12524,7 +12609,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12537,7 +12622,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -12574,7 +12659,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12586,7 +12671,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12599,7 +12684,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -12632,7 +12717,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12644,7 +12729,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12657,7 +12742,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -12678,7 +12763,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12690,7 +12775,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12703,7 +12788,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -12731,7 +12816,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12743,7 +12828,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12756,7 +12841,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -12789,7 +12874,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12801,7 +12886,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12814,7 +12899,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -12835,7 +12920,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12847,7 +12932,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12860,7 +12945,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -12903,7 +12988,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12915,7 +13000,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12928,7 +13013,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -13063,7 +13148,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13075,7 +13160,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13088,7 +13173,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -13123,7 +13208,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13135,7 +13220,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13148,7 +13233,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -13177,7 +13262,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13189,7 +13274,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13202,7 +13287,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -13251,7 +13336,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13263,7 +13348,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13276,7 +13361,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -13409,7 +13494,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13421,7 +13506,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13434,7 +13519,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -13472,7 +13557,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13484,7 +13569,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13497,7 +13582,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -13553,7 +13638,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13565,7 +13650,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13578,7 +13663,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *BookRequest) GetName() string {
@@ -13665,7 +13750,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13677,7 +13762,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13690,7 +13775,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *PingRequest) GetName() string {
@@ -13807,7 +13892,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13819,7 +13904,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13832,7 +13917,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -13896,7 +13981,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13908,7 +13993,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13921,7 +14006,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -13962,7 +14047,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13974,7 +14059,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13987,7 +14072,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -14056,7 +14141,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14068,7 +14153,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14081,7 +14166,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -14134,7 +14219,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14146,7 +14231,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14159,7 +14244,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -14372,7 +14457,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14384,7 +14469,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14397,7 +14482,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -14447,7 +14532,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14459,7 +14544,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14472,7 +14557,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -14511,7 +14596,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14523,7 +14608,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14536,7 +14621,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Run) GetId() uint64 {
@@ -14603,7 +14688,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14615,7 +14700,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14628,7 +14713,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -14740,7 +14825,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14752,7 +14837,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14765,7 +14850,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -14799,7 +14884,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14811,7 +14896,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14824,7 +14909,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *SecretView) GetName() string {
@@ -14901,7 +14986,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14913,7 +14998,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14926,7 +15011,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -15004,7 +15089,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15016,7 +15101,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15029,7 +15114,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -15074,7 +15159,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15086,7 +15171,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15099,7 +15184,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -15150,7 +15235,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15162,7 +15247,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15175,7 +15260,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -15218,7 +15303,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15230,7 +15315,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15243,7 +15328,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -16210,7 +16295,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\xad\x06\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\xc4\x06\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -16234,7 +16319,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\tresources\x18\x12 \x03(\v2#.orrery.v1.Heartbeat.ResourcesEntryR\tresources\x12!\n" +
 	"\fknows_params\x18\x13 \x01(\bR\vknowsParams\x12\x1a\n" +
 	"\bwatching\x18\x14 \x01(\x04R\bwatching\x12N\n" +
-	"\x0ewatch_problems\x18\x15 \x03(\v2'.orrery.v1.Heartbeat.WatchProblemsEntryR\rwatchProblems\x1a<\n" +
+	"\x0ewatch_problems\x18\x15 \x03(\v2'.orrery.v1.Heartbeat.WatchProblemsEntryR\rwatchProblems\x12\x15\n" +
+	"\x06run_as\x18< \x01(\tR\x05runAs\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a@\n" +
@@ -16259,7 +16345,7 @@ const file_orrery_proto_rawDesc = "" +
 	" \x01(\x04R\bclockSet\"R\n" +
 	"\aWatches\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\x04R\x04hash\x123\n" +
-	"\awatches\x18\x02 \x03(\v2\x19.orrery.v1.WatchedTriggerR\awatches\"\xab\x03\n" +
+	"\awatches\x18\x02 \x03(\v2\x19.orrery.v1.WatchedTriggerR\awatches\"\xe5\x03\n" +
 	"\x0eWatchedTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12/\n" +
@@ -16268,7 +16354,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\asecrets\x18\x05 \x03(\v2&.orrery.v1.WatchedTrigger.SecretsEntryR\asecrets\x12\x19\n" +
 	"\bsince_ns\x18\x06 \x01(\x03R\asinceNs\x12\x1f\n" +
 	"\veach_member\x18\a \x01(\bR\n" +
-	"eachMember\x1aK\n" +
+	"eachMember\x128\n" +
+	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x1aK\n" +
 	"\vParamsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
 	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a:\n" +
@@ -16283,7 +16370,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\"7\n" +
 	"\tAskLeader\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
-	"\x06member\x18\x02 \x01(\tR\x06member\"\xf2\a\n" +
+	"\x06member\x18\x02 \x01(\tR\x06member\"\xac\b\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -16311,7 +16398,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\vstart_by_ns\x18\x13 \x01(\x03R\tstartByNs\x12\x18\n" +
 	"\acluster\x18\x14 \x01(\tR\acluster\x12\x12\n" +
 	"\x04date\x18\x15 \x01(\x05R\x04date\x12)\n" +
-	"\x06params\x18\x1b \x01(\v2\x11.orrery.v1.ValuesR\x06params\x1aA\n" +
+	"\x06params\x18\x1b \x01(\v2\x11.orrery.v1.ValuesR\x06params\x128\n" +
+	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x1aA\n" +
 	"\x13ExecutorConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
@@ -16320,7 +16408,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x14.orrery.v1.ProcessorR\x05value:\x028\x01\x1a:\n" +
 	"\fSecretsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x8f\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xb2\x01\n" +
+	"\vConfinement\x12\x14\n" +
+	"\x05scope\x18\x01 \x01(\tR\x05scope\x12=\n" +
+	"\amembers\x18\x02 \x03(\v2#.orrery.v1.Confinement.MembersEntryR\amembers\x12\x12\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x1a:\n" +
+	"\fMembersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8f\x01\n" +
 	"\x0eAttemptStarted\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x16\n" +
@@ -16762,7 +16857,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 190)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 192)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Param)(nil),                 // 1: orrery.v1.Param
@@ -16873,117 +16968,119 @@ var file_orrery_proto_goTypes = []any{
 	(*LeaderKnown)(nil),           // 106: orrery.v1.LeaderKnown
 	(*AskLeader)(nil),             // 107: orrery.v1.AskLeader
 	(*RunAttempt)(nil),            // 108: orrery.v1.RunAttempt
-	(*AttemptStarted)(nil),        // 109: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 110: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 111: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 112: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 113: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 114: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 115: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 116: orrery.v1.ClientReply
-	(*Request)(nil),               // 117: orrery.v1.Request
-	(*ListTokensRequest)(nil),     // 118: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),       // 119: orrery.v1.IdentifyRequest
-	(*WriteJobsRequest)(nil),      // 120: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 121: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 122: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 123: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 124: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 125: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 126: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 127: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 128: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 129: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 130: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 131: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 132: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 133: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 134: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 135: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 136: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 137: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 138: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 139: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 140: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 141: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 142: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),           // 143: orrery.v1.BookRequest
-	(*PingRequest)(nil),           // 144: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),   // 145: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),    // 146: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),      // 147: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 148: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 149: orrery.v1.Response
-	(*JobRuns)(nil),               // 150: orrery.v1.JobRuns
-	(*Streak)(nil),                // 151: orrery.v1.Streak
-	(*Run)(nil),                   // 152: orrery.v1.Run
-	(*Count)(nil),                 // 153: orrery.v1.Count
-	(*ReadyJob)(nil),              // 154: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 155: orrery.v1.SecretView
-	(*ResourceUse)(nil),           // 156: orrery.v1.ResourceUse
-	(*ResourceUser)(nil),          // 157: orrery.v1.ResourceUser
-	(*NamedView)(nil),             // 158: orrery.v1.NamedView
-	(*JobView)(nil),               // 159: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 160: orrery.v1.NotedAttempt
-	nil,                           // 161: orrery.v1.Job.TagsEntry
-	nil,                           // 162: orrery.v1.Job.MetadataEntry
-	nil,                           // 163: orrery.v1.Job.LabelsEntry
-	nil,                           // 164: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 165: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 166: orrery.v1.Job.ParamsEntry
-	nil,                           // 167: orrery.v1.Job.UsesEntry
-	nil,                           // 168: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 169: orrery.v1.Values.PlainEntry
-	nil,                           // 170: orrery.v1.Values.SealedEntry
-	nil,                           // 171: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 172: orrery.v1.Processor.ConfigEntry
-	nil,                           // 173: orrery.v1.Scope.MembersEntry
-	nil,                           // 174: orrery.v1.Pause.MembersEntry
-	nil,                           // 175: orrery.v1.Result.ResultsEntry
-	nil,                           // 176: orrery.v1.Repair.ResultsEntry
-	nil,                           // 177: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 178: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 179: orrery.v1.Parent.ResultsEntry
-	nil,                           // 180: orrery.v1.Notification.SecretsEntry
-	nil,                           // 181: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                           // 182: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                           // 183: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                           // 184: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                           // 185: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 186: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 187: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 188: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 189: orrery.v1.ListJobsRequest.LabelsEntry
+	(*Confinement)(nil),           // 109: orrery.v1.Confinement
+	(*AttemptStarted)(nil),        // 110: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 111: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 112: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 113: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 114: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 115: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 116: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 117: orrery.v1.ClientReply
+	(*Request)(nil),               // 118: orrery.v1.Request
+	(*ListTokensRequest)(nil),     // 119: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),       // 120: orrery.v1.IdentifyRequest
+	(*WriteJobsRequest)(nil),      // 121: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 122: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 123: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 124: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 125: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 126: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 127: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 128: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 129: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 130: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 131: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 132: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 133: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 134: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 135: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 136: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 137: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 138: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 139: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 140: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 141: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 142: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 143: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),           // 144: orrery.v1.BookRequest
+	(*PingRequest)(nil),           // 145: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),   // 146: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),    // 147: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),      // 148: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 149: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 150: orrery.v1.Response
+	(*JobRuns)(nil),               // 151: orrery.v1.JobRuns
+	(*Streak)(nil),                // 152: orrery.v1.Streak
+	(*Run)(nil),                   // 153: orrery.v1.Run
+	(*Count)(nil),                 // 154: orrery.v1.Count
+	(*ReadyJob)(nil),              // 155: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 156: orrery.v1.SecretView
+	(*ResourceUse)(nil),           // 157: orrery.v1.ResourceUse
+	(*ResourceUser)(nil),          // 158: orrery.v1.ResourceUser
+	(*NamedView)(nil),             // 159: orrery.v1.NamedView
+	(*JobView)(nil),               // 160: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 161: orrery.v1.NotedAttempt
+	nil,                           // 162: orrery.v1.Job.TagsEntry
+	nil,                           // 163: orrery.v1.Job.MetadataEntry
+	nil,                           // 164: orrery.v1.Job.LabelsEntry
+	nil,                           // 165: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 166: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 167: orrery.v1.Job.ParamsEntry
+	nil,                           // 168: orrery.v1.Job.UsesEntry
+	nil,                           // 169: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 170: orrery.v1.Values.PlainEntry
+	nil,                           // 171: orrery.v1.Values.SealedEntry
+	nil,                           // 172: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 173: orrery.v1.Processor.ConfigEntry
+	nil,                           // 174: orrery.v1.Scope.MembersEntry
+	nil,                           // 175: orrery.v1.Pause.MembersEntry
+	nil,                           // 176: orrery.v1.Result.ResultsEntry
+	nil,                           // 177: orrery.v1.Repair.ResultsEntry
+	nil,                           // 178: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 179: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 180: orrery.v1.Parent.ResultsEntry
+	nil,                           // 181: orrery.v1.Notification.SecretsEntry
+	nil,                           // 182: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                           // 183: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                           // 184: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                           // 185: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                           // 186: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 187: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 188: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 189: orrery.v1.Confinement.MembersEntry
+	nil,                           // 190: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 191: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	161, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	162, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	163, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	162, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	163, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	164, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	164, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	165, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	165, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	166, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	166, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	167, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	167, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	168, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	169, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	170, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	168, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	169, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	170, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	171, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	171, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	172, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	172, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	173, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	173, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	174, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	5,   // 24: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	174, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	175, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	17,  // 26: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	175, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	176, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 28: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	22,  // 29: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	23,  // 30: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -17041,13 +17138,13 @@ var file_orrery_proto_depIdxs = []int32{
 	3,   // 82: orrery.v1.Manual.values:type_name -> orrery.v1.Values
 	3,   // 83: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
 	37,  // 84: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	128, // 85: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	176, // 86: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	129, // 85: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	177, // 86: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
 	74,  // 87: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
 	73,  // 88: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	143, // 89: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	144, // 89: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
 	24,  // 90: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	144, // 91: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	145, // 91: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
 	24,  // 92: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
 	16,  // 93: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
 	47,  // 94: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
@@ -17070,7 +17167,7 @@ var file_orrery_proto_depIdxs = []int32{
 	73,  // 111: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
 	74,  // 112: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
 	75,  // 113: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	128, // 114: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	129, // 114: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
 	77,  // 115: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
 	39,  // 116: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
 	23,  // 117: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
@@ -17080,9 +17177,9 @@ var file_orrery_proto_depIdxs = []int32{
 	3,   // 121: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
 	3,   // 122: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
 	23,  // 123: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	177, // 124: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	178, // 125: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	179, // 126: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	178, // 124: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	179, // 125: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	180, // 126: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
 	83,  // 127: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
 	18,  // 128: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
 	45,  // 129: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
@@ -17093,7 +17190,7 @@ var file_orrery_proto_depIdxs = []int32{
 	69,  // 134: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
 	9,   // 135: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
 	79,  // 136: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	180, // 137: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	181, // 137: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
 	74,  // 138: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
 	23,  // 139: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
 	23,  // 140: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
@@ -17106,119 +17203,122 @@ var file_orrery_proto_depIdxs = []int32{
 	23,  // 147: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
 	19,  // 148: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
 	101, // 149: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	181, // 150: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	182, // 151: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	182, // 150: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	183, // 151: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
 	19,  // 152: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
 	104, // 153: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
 	2,   // 154: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	183, // 155: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	184, // 156: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	19,  // 157: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	185, // 158: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	186, // 159: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	81,  // 160: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	187, // 161: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 162: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	19,  // 163: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 164: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 165: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 166: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 167: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 168: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	117, // 169: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	149, // 170: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	23,  // 171: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	122, // 172: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	123, // 173: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	124, // 174: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	125, // 175: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	131, // 176: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	132, // 177: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	57,  // 178: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	133, // 179: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	136, // 180: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	140, // 181: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	148, // 182: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	127, // 183: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	134, // 184: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	126, // 185: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	135, // 186: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	61,  // 187: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	62,  // 188: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	141, // 189: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	64,  // 190: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	147, // 191: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	136, // 192: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	137, // 193: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	138, // 194: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	139, // 195: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	120, // 196: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	121, // 197: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	26,  // 198: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	142, // 199: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	125, // 200: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	128, // 201: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	39,  // 202: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	129, // 203: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	130, // 204: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	143, // 205: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	44,  // 206: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	145, // 207: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	146, // 208: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	40,  // 209: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	63,  // 210: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	118, // 211: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	119, // 212: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	144, // 213: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	122, // 214: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	123, // 215: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 216: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	28,  // 217: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 218: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 219: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	188, // 220: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	189, // 221: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 222: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	69,  // 223: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	159, // 224: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	79,  // 225: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 226: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	88,  // 227: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	155, // 228: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	94,  // 229: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	150, // 230: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	153, // 231: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	158, // 232: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	76,  // 233: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	74,  // 234: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	91,  // 235: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	156, // 236: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 237: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	90,  // 238: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 239: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	152, // 240: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	151, // 241: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	154, // 242: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	23,  // 243: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	157, // 244: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	157, // 245: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	92,  // 246: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	92,  // 247: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	71,  // 248: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	72,  // 249: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	71,  // 250: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	108, // 251: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 252: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 253: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 254: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 255: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 256: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 257: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	258, // [258:258] is the sub-list for method output_type
-	258, // [258:258] is the sub-list for method input_type
-	258, // [258:258] is the sub-list for extension type_name
-	258, // [258:258] is the sub-list for extension extendee
-	0,   // [0:258] is the sub-list for field type_name
+	184, // 155: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	185, // 156: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	109, // 157: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	19,  // 158: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	186, // 159: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	187, // 160: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	81,  // 161: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	188, // 162: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 163: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	109, // 164: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	189, // 165: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	19,  // 166: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 167: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 168: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 169: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 170: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 171: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	118, // 172: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	150, // 173: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	23,  // 174: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	123, // 175: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	124, // 176: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	125, // 177: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	126, // 178: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	132, // 179: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	133, // 180: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	57,  // 181: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	134, // 182: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	137, // 183: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	141, // 184: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	149, // 185: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	128, // 186: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	135, // 187: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	127, // 188: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	136, // 189: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	61,  // 190: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	62,  // 191: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	142, // 192: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	64,  // 193: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	148, // 194: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	137, // 195: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	138, // 196: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	139, // 197: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	140, // 198: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	121, // 199: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	122, // 200: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	26,  // 201: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	143, // 202: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	126, // 203: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	129, // 204: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	39,  // 205: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	130, // 206: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	131, // 207: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	144, // 208: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	44,  // 209: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	146, // 210: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	147, // 211: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	40,  // 212: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	63,  // 213: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	119, // 214: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	120, // 215: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	145, // 216: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	123, // 217: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	124, // 218: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 219: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	28,  // 220: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 221: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 222: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	190, // 223: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	191, // 224: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 225: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	69,  // 226: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	160, // 227: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	79,  // 228: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 229: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	88,  // 230: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	156, // 231: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	94,  // 232: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	151, // 233: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	154, // 234: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	159, // 235: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	76,  // 236: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	74,  // 237: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	91,  // 238: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	157, // 239: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 240: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	90,  // 241: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 242: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	153, // 243: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	152, // 244: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	155, // 245: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	23,  // 246: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	158, // 247: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	158, // 248: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	92,  // 249: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	92,  // 250: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	71,  // 251: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	72,  // 252: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	71,  // 253: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	108, // 254: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 255: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 256: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 257: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 258: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 259: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 260: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	261, // [261:261] is the sub-list for method output_type
+	261, // [261:261] is the sub-list for method input_type
+	261, // [261:261] is the sub-list for extension type_name
+	261, // [261:261] is the sub-list for extension extendee
+	0,   // [0:261] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -17272,7 +17372,7 @@ func file_orrery_proto_init() {
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 	}
-	file_orrery_proto_msgTypes[117].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[118].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -17316,7 +17416,7 @@ func file_orrery_proto_init() {
 		(*Request_Identify)(nil),
 		(*Request_Ping)(nil),
 	}
-	file_orrery_proto_msgTypes[144].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[145].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
@@ -17327,7 +17427,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   190,
+			NumMessages:   192,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -393,7 +393,7 @@ func (m *member) ports() actors.Ports {
 		Sources:    m.sources,
 		Executor: actors.ExecutorBoot{
 			Processes: m.found, Former: m.former, Slots: m.slots(), Resources: m.resources(), Executors: m.executors,
-			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(),
+			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(), RunAs: m.cfg.RunAs,
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{
 			Name: m.name, Incarnation: m.incarnation, Status: actors.MemberAlive, Server: m.cfg.Server, Tags: info.Tags,

@@ -503,6 +503,9 @@ func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error 
 	if run.GetParams() != nil && conn.protocol < supervisor.ProtocolParams {
 		return orrery.Invalidf(old, "parameters")
 	}
+	if run.GetConfinement().GetUser() != "" && conn.protocol < supervisor.ProtocolScopes {
+		return orrery.Invalidf(old, "scopes")
+	}
 	all := run.GetSecrets()
 	if params := run.GetParams().GetSealed(); len(params) > 0 {
 		all = map[string][]byte{}

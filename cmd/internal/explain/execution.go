@@ -295,6 +295,9 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 	reason := orrery.Reason(r.GetReason())
 	decided = ruleForReason(reason, job)
 	sentence = "It was skipped because "
+	if r.GetElsewhere() && (reason == orrery.ReasonMisfire || reason == orrery.ReasonStartDeadline) {
+		return sentence + "the cluster could not take pings at that time. Whether it ran is unknown.", rule{}
+	}
 	switch reason {
 	case orrery.ReasonNone:
 		return "It was skipped.", decided
@@ -313,9 +316,6 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 		}
 		return sentence + "a newer execution replaced it.", decided
 	case orrery.ReasonMisfire:
-		if r.GetElsewhere() {
-			return sentence + "the cluster could not take pings at that time. Whether it ran is unknown.", rule{}
-		}
 		if last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs())); job.Misfire != orrery.MisfireSkip && job.MisfireWindow > 0 && wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
 			return sentence + "its due time was missed, and was too old to catch up on.", ruleOf("misfire_window", job.MisfireWindow, false)
 		}

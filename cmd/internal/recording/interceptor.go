@@ -307,9 +307,9 @@ type sourcesInterceptor struct {
 	sources actors.Sources
 }
 
-func (s sourcesInterceptor) Scan(ref uint64, pattern string) {
+func (s sourcesInterceptor) Scan(ref uint64, pattern string, as *orrerypb.Confinement) {
 	s.effects.act(actScan, ref)
-	s.sources.Scan(ref, pattern)
+	s.sources.Scan(ref, pattern, as)
 }
 
 func (s sourcesInterceptor) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {

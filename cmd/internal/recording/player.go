@@ -514,10 +514,10 @@ func (replayedLog) Restored(uint64, error)                     {}
 // nopSources is an [actors.Sources] that does nothing.
 type nopSources struct{}
 
-func (nopSources) Scan(uint64, string)                     {}
-func (nopSources) Listen(uint64, *orrerypb.WatchedTrigger) {}
-func (nopSources) Ack(uint64)                              {}
-func (nopSources) Close(uint64)                            {}
+func (nopSources) Scan(uint64, string, *orrerypb.Confinement) {}
+func (nopSources) Listen(uint64, *orrerypb.WatchedTrigger)    {}
+func (nopSources) Ack(uint64)                                 {}
+func (nopSources) Close(uint64)                               {}
 
 // nopPort is a port that does nothing.
 type nopPort struct{}

@@ -14,24 +14,22 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // MaxFiles is the maximum number of files that match one pattern. Opening them takes about a second.
 const MaxFiles = 100_000
 
 // Scan implements [actors.Sources].
-func (s *Sources) Scan(ref uint64, pattern string) {
+func (s *Sources) Scan(ref uint64, pattern string, as *orrerypb.Confinement) {
 	s.mu.Lock()
 	last := s.scanned[ref]
 	s.scanned[ref] = last
 	s.mu.Unlock()
 	go func() {
 		answer := actors.Scanned{Ref: ref}
-		user, err := platform.UserFor("", s.cfg.RunAs)
-		if err == nil {
-			err = user.Do(func() (err error) { answer.Files, err = scan(pattern); return err })
-		}
-		if err != nil {
+		if err := s.do(as, func() (err error) { answer.Files, err = scan(pattern); return err }); err != nil {
 			answer.Err = err.Error()
 		}
 		s.mu.Lock()
@@ -44,6 +42,19 @@ func (s *Sources) Scan(ref uint64, pattern string) {
 		}
 		s.cfg.Deliver(answer)
 	}()
+}
+
+// do calls f with the file permissions of a job.
+func (s *Sources) do(as *orrerypb.Confinement, f func() error) error {
+	runAs, err := wire.ToConfinement(as).RunAs(s.cfg.RunAs)
+	if err != nil {
+		return err
+	}
+	user, err := platform.UserFor("", runAs)
+	if err != nil {
+		return err
+	}
+	return user.Do(f)
 }
 
 // scan returns the regular files that match, and the first problem. As in a shell, wildcards do not

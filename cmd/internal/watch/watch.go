@@ -114,7 +114,10 @@ func (s *Sources) Stop() {
 }
 
 // run returns an error without secrets.
-func (s *subscription) run(ctx context.Context) error {
+func (s *subscription) run(ctx context.Context) (err error) {
+	if s.RunAs, err = wire.ToConfinement(s.trigger.GetConfinement()).RunAs(s.RunAs); err != nil {
+		return err
+	}
 	t := orrery.Trigger{Kind: s.trigger.GetTrigger().GetKind(), Options: s.trigger.GetTrigger().GetOptions()}
 	set, known := orrery.TriggerOptions(t.Kind)
 	if !known || brokers[t.Kind] == nil {

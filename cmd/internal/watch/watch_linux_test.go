@@ -301,7 +301,7 @@ func TestAScanFindsRegularFiles(t *testing.T) {
 	must(0, syscall.Mkfifo(dir+"/pipe.csv", 0o600))
 	must(0, os.Symlink("gone", dir+"/dangling.csv"))
 	scan := func(ref uint64, pattern string) actors.Scanned {
-		m.Scan(ref, dir+pattern)
+		m.Scan(ref, dir+pattern, nil)
 		return m.next().(actors.Scanned)
 	}
 	got := scan(1, "/*.csv")

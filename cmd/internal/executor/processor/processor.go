@@ -202,9 +202,13 @@ func addressOf(o *orrery.OptionValues) *url.URL {
 
 // Forward queues the output of an ended attempt for the receivers of its job.
 func (f *Forwarder) Forward(run *orrerypb.RunAttempt, result orrery.Result) {
+	runAs, err := wire.ToConfinement(run.GetConfinement()).RunAs(f.runAs)
+	if err != nil {
+		return // it did not start, or the member has lost its user since
+	}
 	for _, name := range slices.Sorted(maps.Keys(run.GetProcessors())) {
 		config := run.GetProcessors()[name].GetConfig()
-		to, err := newReceiver(name, config, f.runAs)
+		to, err := newReceiver(name, config, runAs)
 		if to == nil || err != nil { // then it did not start, and its record says why
 			continue
 		}

@@ -18,12 +18,13 @@ import (
 // older side would do something wrong with a message, not with each new field. Each side
 // accepts versions from OldestProtocol to its own.
 const (
-	Protocol       = 4
+	Protocol       = 5
 	OldestProtocol = 1
 
 	ProtocolUsers  = 2 // the first with users and secrets of attempts
 	ProtocolPings  = 3 // the first that answers Ping
 	ProtocolParams = 4 // the first with parameters and results
+	ProtocolScopes = 5 // the first that runs attempts as the user of their scope
 )
 
 // helloTimeout is the timeout for an agent's Hello, its first message.

@@ -197,7 +197,7 @@ func (s *Supervisor) start(o *supervisorpb.Start) {
 	p := &process{
 		run: o.GetRun(), id: id, fence: fence, leased: o.GetLeased(),
 		timeout: time.Duration(o.GetTimeoutNs()), grace: time.Duration(o.GetGraceNs()),
-		settings: s.settings, secrets: o.GetSecrets(), out: task.NewOutput(s.spool, id, o.GetRun(), o.GetSecrets()), started: make(chan struct{}),
+		settings: confined(s.settings, o.GetRun()), secrets: o.GetSecrets(), out: task.NewOutput(s.spool, id, o.GetRun(), o.GetSecrets()), started: make(chan struct{}),
 	}
 	s.processes[fence] = p
 	s.checkIdle()
@@ -209,6 +209,16 @@ func (s *Supervisor) start(o *supervisorpb.Start) {
 	default:
 		go s.launch(p)
 	}
+}
+
+// confined returns the settings for an attempt: run-as has only the user that its scope allows, so files,
+// certificates, plugins and su follow. If the member lacks that user, plan refuses the attempt.
+func confined(settings *supervisorpb.Settings, run *orrerypb.RunAttempt) *supervisorpb.Settings {
+	if user, err := wire.ToConfinement(run.GetConfinement()).RunAs(settings.GetRunAs()); err == nil && user != settings.GetRunAs() {
+		settings = proto.CloneOf(settings)
+		settings.RunAs = user
+	}
+	return settings
 }
 
 // leaseExpired reports whether the lease no longer allows p to run, as TERM would be due.
@@ -284,6 +294,9 @@ func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	kind := s.executors[p.run.GetExecutor()]
 	if kind == nil || p.run.GetExecutor() == orrery.ExecutorDocker && p.settings.GetDocker() == "" { // a plugin may have that name
 		kind = s.planPlugin
+	}
+	if _, err := wire.ToConfinement(p.run.GetConfinement()).RunAs(p.settings.GetRunAs()); err != nil {
+		return task.Plan{}, err
 	}
 	if _, err := processor.Parse(p.run.GetProcessors(), p.settings); err != nil {
 		return task.Plan{}, err
