@@ -50,7 +50,7 @@ func (l *modelAgent) start(model model) {
 		Supervisor: m.supervisor, Membership: nil, Notify: notifyPort{l},
 		Executor: actors.ExecutorBoot{
 			Processes: m.supervisor.Found(), Former: m.supervisor.Former(l.incarnation), Slots: m.slots, Executors: []string{"shell", "http"}, Server: m.server,
-			Resources: m.resources, NoParams: l.release < store.Version,
+			Resources: m.resources, RunAs: m.runAs, NoParams: l.release < store.Version,
 			ApplyVersion: l.release, Start: fmt.Sprintf("%s/%d", m.name, m.powerOns),
 		},
 		Roster: actors.RosterBoot{Member: l.gossipMember()},

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
@@ -118,6 +120,11 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		Date: orrery.Date(p.Run.GetDate()), Cause: orrery.CauseKind(p.Run.GetCause()),
 		Params: p.Run.GetParams().GetPlain(), Started: w.now, Ended: -1,
 	}
+	users := m.runAs // as in the real supervisor; that of an older release knows no scopes
+	if m.release == store.Version {
+		users, _ = wire.ToConfinement(p.Run.GetConfinement()).RunAs(m.runAs)
+	}
+	note.User, _, _ = strings.Cut(cmp.Or(p.Run.GetExecutorConfig()["su"], users), ",")
 	if due := p.Run.GetDueNs(); due != 0 {
 		note.Due = wire.Time(due).Sub(w.scenario.Starts)
 	}

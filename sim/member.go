@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -28,6 +29,7 @@ type member struct {
 	tags       map[string]string
 	slots      int
 	resources  map[string]int64
+	runAs      string // comma-separated
 
 	release       uint32 // of its agent: the version of Apply that it supports
 	clock         machineClock
@@ -77,8 +79,13 @@ func (w *World) addMember(name string, server bool) error {
 			m.slots, m.resources = s.N, script.Amounts(s.Resources)
 		}
 	}
+	for _, u := range w.scenario.Users {
+		if u.Member == name {
+			m.runAs = strings.TrimPrefix(m.runAs+","+strings.Join(u.Names, ","), ",")
+		}
+	}
 	w.members = append(w.members, m)
-	w.history.Members = append(w.history.Members, promise.Member{Name: name, Server: server, Tags: m.gossipTags(), Slots: m.slots, Resources: m.resources})
+	w.history.Members = append(w.history.Members, promise.Member{Name: name, Server: server, Tags: m.gossipTags(), Slots: m.slots, Resources: m.resources, RunAs: m.runAs})
 	m.recordClock()
 	return m.setUp()
 }

@@ -61,7 +61,11 @@ func definitionOf(r *promise.Request, start time.Time) scenario.Definition {
 	if p.GetUntilNs() != 0 {
 		d.Until = time.Unix(0, p.GetUntilNs()).Sub(start)
 	}
-	for key, value := range p.GetMembers() {
+	members := p.GetMembers()
+	if scope := n.GetTeam(); scope != nil {
+		members, d.RunAs = scope.GetMembers(), scope.GetRunAs()
+	}
+	for key, value := range members {
 		d.Members = append(d.Members, scenario.Place{Key: key, Value: value})
 	}
 	return d

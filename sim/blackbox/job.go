@@ -40,7 +40,7 @@ func jobsOf(s *scenario.Scenario, h *promise.History, es editions, zone func(str
 		for _, name := range text.Names() {
 			j := &job{Job: text, name: name, zone: zone(text.Zone)}
 			for _, m := range h.Members {
-				if j.matches(m) && j.fits(m, es) {
+				if j.matches(m) && j.fits(m, es) && j.inScope(m, es) && !j.Elsewhere {
 					j.on = append(j.on, m.Name)
 				}
 			}

@@ -41,6 +41,9 @@ func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone 
 		for _, other := range j.jobs {
 			j.turns(job, other)
 		}
+		if job.Elsewhere || len(j.editions.scope(job.Scope)) > 1 {
+			continue // no member runs it, or not always the same ones
+		}
 		for _, w := range append(j.workOf(job), j.retried(job)...) {
 			j.expect(job, w)
 		}

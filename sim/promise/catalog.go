@@ -20,6 +20,7 @@ type catalog struct {
 	calendars  *calendars
 	pauses     map[string]orrery.Pause
 	capacities map[string]int64 // of the cluster's resources
+	scopes     map[string]orrery.Scope
 	config     orrery.ClusterConfig
 }
 
@@ -48,7 +49,7 @@ type namedWrite struct {
 // revise adds a catalog with a change. Jobs with days continue with a copy of their version if calendars have changed.
 func (r *reader) revise(change func(*catalog)) {
 	former := r.catalogAt(r.point)
-	c := &catalog{r.point, former.calendars, maps.Clone(former.pauses), maps.Clone(former.capacities), r.config}
+	c := &catalog{r.point, former.calendars, maps.Clone(former.pauses), maps.Clone(former.capacities), maps.Clone(former.scopes), r.config}
 	change(c)
 	r.catalogs = append(r.catalogs, c)
 	for _, j := range r.jobs {
@@ -77,6 +78,10 @@ func (c *catalog) put(w namedWrite) {
 	named := w.GetNamed()
 	if named.GetKind() == wire.KindResource {
 		c.capacities[named.GetName()] = named.GetCapacity()
+		return
+	}
+	if named.GetKind() == wire.KindScope {
+		c.scopes[named.GetName()] = wire.ToScope(named)
 		return
 	}
 	if named.GetKind() == wire.KindCalendar {

@@ -211,10 +211,13 @@ func (w *timekeeping) undone(j *job, d *decision) {
 	}
 }
 
-// early checks that a decision was not made before its last due time.
+// early checks that a decision was not made before its last due time. A ping may make it a minute early.
 func (w *timekeeping) early(j *job, d *decision, last int64) {
-	due := w.wall(last)
-	if due-d.at > w.skew && !w.unknowable.touch(d.at, d.at) {
+	due, allowed := w.wall(last), w.skew
+	if d.version != nil && d.version.def.Elsewhere() {
+		allowed += time.Minute
+	}
+	if due-d.at > allowed && !w.unknowable.touch(d.at, d.at) {
 		w.violation(d.at, "%s was decided for %s at %s, %v before it was due, although most clocks were correct",
 			j.name, moment(due), moment(d.at), due-d.at)
 	}
@@ -274,7 +277,7 @@ func (w *timekeeping) checkDeadline(x *execution) {
 		end = x.closed
 	}
 	start := later(x.created, later(x.freed, x.released)) // waiting for other jobs, or in a backfill, does not count
-	if x.waitsAt(end) || x.backfill != nil && !x.released.happened() {
+	if x.waitsAt(end) || (x.backfill != nil || x.elsewhere()) && !x.released.happened() {
 		return
 	}
 	created := start.wrote

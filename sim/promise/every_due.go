@@ -321,7 +321,7 @@ func (p policy) fail(format string, args ...any) {
 func (p policy) fired(e element) {
 	due, age := moment(p.wall(e.due)), p.age(e.due)
 	switch {
-	case age < 0:
+	case age < 0 && (!p.version.def.Elsewhere() || age < -time.Minute): // a ping may be that early
 		p.fail("was fired for %s, %v before it was due", due, -age)
 	case p.decision.paused:
 		p.fail("was fired for %s while the scheduler was paused", due)
@@ -373,7 +373,7 @@ func (p policy) span(e element) {
 // checkSkip checks the reason of an execution that a policy skipped against the current overlap
 // policy and the executions open at that time.
 func (t *checker) checkSkip(x *execution) {
-	if x.outcome != orrery.OutcomeSkipped {
+	if x.outcome != orrery.OutcomeSkipped || x.elsewhere() { // the promise heard checks those
 		return
 	}
 	t.checks++

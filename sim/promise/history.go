@@ -67,6 +67,7 @@ type Member struct {
 	Slots  int // concurrent attempts; 0: no limit
 
 	Resources map[string]int64 // that it has besides slots
+	RunAs     string           // its users, comma-separated
 }
 
 // File is a file in a folder that jobs may watch. Writing it again deletes it, and begins a new File.
@@ -113,6 +114,7 @@ type Process struct {
 	Date        orrery.Date          // likewise
 	Params      map[string]string    // likewise
 	Cause       orrery.CauseKind     // likewise
+	User        string               // that it ran as; "": the agent's
 	Exclusive   bool
 	Started     time.Duration
 	Ended       time.Duration // < 0: still running at the end of the run
@@ -352,7 +354,7 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 		for _, e := range batch {
 			for _, slot := range e.Execution.GetSlots() {
 				attempts := slot.GetAttempts()
-				if orrery.State(slot.GetState()) != orrery.StateRunning || len(attempts) == 0 || !h.InCore(slot.GetMember()) {
+				if orrery.State(slot.GetState()) != orrery.StateRunning || len(attempts) == 0 || !h.InCore(slot.GetMember()) || e.Execution.GetElsewhere() {
 					continue
 				}
 				old := wall.UnixNano()-attempts[len(attempts)-1].GetAssignedNs() > int64(grace)

@@ -286,7 +286,7 @@ func readLog(h *History) *ledger {
 		processes: make(map[orrery.ExecutionID][]*Process, len(h.Processes)),
 	}
 	l.oracles = map[oracleKey]*oracle{}
-	l.catalogs = []*catalog{{calendars: &calendars{dates: map[string][]string{}}, pauses: map[string]orrery.Pause{}, capacities: map[string]int64{}}}
+	l.catalogs = []*catalog{{calendars: &calendars{dates: map[string][]string{}}, pauses: map[string]orrery.Pause{}, capacities: map[string]int64{}, scopes: map[string]orrery.Scope{}}}
 	r := reader{ledger: l, config: orrery.ClusterConfig{}.WithDefaults(), wrote: make(map[uint64]*Logged, len(h.Logged))}
 	for i := range h.Logged {
 		r.wrote[h.Logged[i].Index] = &h.Logged[i] // the latest variant is the one that is committed

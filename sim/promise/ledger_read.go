@@ -169,10 +169,12 @@ func (r *reader) event(e *orrerypb.Event) {
 		if r.set++; len(r.catalogs) > 1 {
 			r.revise(func(c *catalog) { c.stepped(r.stamp + e.GetForNs()) })
 		}
-	case store.EventCalendarPut, store.EventPausePut, store.EventResourcePut:
+	case store.EventCalendarPut, store.EventPausePut, store.EventResourcePut, store.EventScopePut:
 		r.putNamed(e)
 	case store.EventResourceDeleted:
 		r.revise(func(c *catalog) { delete(c.capacities, e.GetName()) })
+	case store.EventScopeDeleted:
+		r.revise(func(c *catalog) { delete(c.scopes, e.GetName()) })
 	case store.EventBooked:
 		r.booked(r.job(e), e)
 	case store.EventBookingCancelled:

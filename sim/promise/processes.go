@@ -295,7 +295,7 @@ func (t *checker) checkCount(x *execution) {
 	where := x.placement
 	matching, there := 0, 0
 	for _, m := range t.Members {
-		if where.Matches(m.Tags) && (x.version.def.Uses == nil || t.suits(m, x.version, begun)) {
+		if where.Matches(m.Tags) && (x.version.def.Uses == nil && x.version.def.Scope() == "" || t.suits(m, x.version, begun)) {
 			matching++
 			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at) == nil {
 				there++
@@ -322,7 +322,7 @@ func resultKept(t *checker) {
 			continue
 		}
 		for _, a := range x.attempts {
-			if a.ended.happened() {
+			if a.ended.happened() && !x.elsewhere() {
 				t.checks++
 				t.checkRecord(a, l.processOf(a.id, a.fence))
 			}

@@ -38,6 +38,8 @@ var All = []Promise{
 	newPromise("mended", "a repair runs only what did not succeed, once, and its chain continues as if it had been the first end", mended),
 	newPromise("within", "processes never use more of a resource than the cluster or their member has", withinCapacity),
 	newPromise("in-turn", "runs that wait for a resource get it by priority, then by age, however much they need", inTurn),
+	newPromise("heard", "each due time of a job elsewhere is claimed by a ping or reported as missed, once, and no ping counts twice", heard),
+	newPromise("apart", "no attempt is placed, and no process runs, where or as whom its scope forbids", apart),
 	newPromise("result-kept", "the recorded outcome and output of each attempt match its process, and no result is lost", resultKept),
 	newPromise("targets-respected", "attempts run only on matching members, and on as many as requested", targetsRespected),
 	newPromise("timely", "whenever a majority of the servers is connected and a matching member has a free slot, due work starts in time and obeys its time limits", needsScenario),

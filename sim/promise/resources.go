@@ -26,14 +26,14 @@ func (m Member) has(name string) int64 {
 	return m.Resources[name]
 }
 
-// suits reports whether a member matches a job, and has enough of all that is not the cluster's.
+// suits reports whether a member matches a job and its scope, and has enough of all that is not the cluster's.
 func (t *checker) suits(m Member, v *version, p point) bool {
 	for name, n := range v.def.Uses {
 		if _, ofCluster := t.ledger().catalogAt(p).capacities[name]; !ofCluster && n > m.has(name) {
 			return false
 		}
 	}
-	return v.def.Placement(v.config).Matches(m.Tags)
+	return v.def.Placement(v.config).Matches(m.Tags) && t.ledger().catalogAt(p).forbids(v, m) == ""
 }
 
 // withinCapacity checks the processes that really ran together. They never use more than a member has, nor more than

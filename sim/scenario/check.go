@@ -65,6 +65,9 @@ func (c *checker) tagsAndSlots() {
 		}
 		tagged[key] = t.Line
 	}
+	for _, u := range c.s.Users {
+		c.member(u.Line, u.Member)
+	}
 	slotted := map[string]int{}
 	for _, sl := range c.s.Slots {
 		c.member(sl.Line, sl.Member)
@@ -284,7 +287,7 @@ func (c *checker) steps() {
 			for _, name := range st.Backfill.Jobs {
 				c.job(st.Line, name)
 			}
-		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepCancelBackfill, StepCancelBooking, StepRepair:
+		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepCancelBackfill, StepCancelBooking, StepRepair, StepPing:
 			c.job(st.Line, st.Job)
 		}
 		for _, name := range st.On {
@@ -293,6 +296,8 @@ func (c *checker) steps() {
 		switch {
 		case st.Date != "" && (st.Key != "" || st.Due > 0):
 			c.failf(st.Line, "a booking has the date on which it is due; leave out date, or key and due")
+		case st.Start && st.Log || (st.Start || st.Log) && st.Exit > 0:
+			c.failf(st.Line, "a ping says only one of start, log and exit")
 		case st.Verb == StepCancelBooking && st.Key == "":
 			c.failf(st.Line, "the key is missing, such as: cancel booking %s key customer-42", st.Job)
 		case (st.Verb == StepPutFile || st.Verb == StepDeleteFile) && len(st.On) == 0:

@@ -7,13 +7,14 @@ import (
 	"time"
 )
 
-// Definition is a calendar, a named pause or a resource. Its dates, patterns, zone and cron expression are not validated here.
+// Definition is a calendar, a named pause, a resource or a scope. Its dates, patterns, zone and cron expression are not validated here.
 type Definition struct {
 	Kind DefinitionKind
 	Name string
 
 	Dates    []string // of a calendar; at least one
 	Capacity int      // of a resource
+	RunAs    []string // of a scope, which also has Members
 
 	// When a pause is in force: from From to Until, or for For from each time of Cron.
 
@@ -43,6 +44,7 @@ const (
 	KindCalendar DefinitionKind = "calendar"
 	KindPause    DefinitionKind = "pause"
 	KindResource DefinitionKind = "resource"
+	KindScope    DefinitionKind = "scope"
 )
 
 // Days restricts a schedule to some days. Each entry is the name of a calendar, or dates as in a calendar.
@@ -85,6 +87,10 @@ func readDefinition(l *line, kind DefinitionKind) Definition {
 	if kind == KindResource {
 		l.expect("capacity")
 		d.Capacity = l.count("a capacity", 0)
+		return d
+	}
+	if kind == KindScope {
+		readKnownOptions(l, scopeOptions, &d)
 		return d
 	}
 	if d.Name == scheduler || targets.has(d.Name) || memberNumber(d.Name) > 0 {
@@ -167,6 +173,11 @@ var pauseOptions = []option[Definition]{
 	choice("missed", misfires, func(d *Definition) *Misfire { return &d.Missed }),
 }
 
+var scopeOptions = []option[Definition]{
+	places("members", (*line).tagPair, func(d *Definition) *[]Place { return &d.Members }),
+	entryList("run-as", "a user", func(d *Definition) *[]string { return &d.RunAs }),
+}
+
 // String writes d as a scenario does: calendar holidays 12-25, 12-26.
 func (d Definition) String() string { return strings.Join(d.row(), " ") }
 
@@ -174,6 +185,8 @@ func (d Definition) row() row {
 	rest := showEntries(d.Dates) + showOptions(pauseOptions, &d)
 	if d.Kind == KindResource {
 		rest = fmt.Sprint("capacity ", d.Capacity)
+	} else if d.Kind == KindScope {
+		rest = showOptions(scopeOptions, &d)
 	} else if rest == "" {
 		rest = "from 0s"
 	}

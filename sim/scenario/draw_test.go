@@ -30,7 +30,8 @@ func drawScenario(t *rapid.T) *Scenario {
 	drawEquipment(t, s)
 	s.Jobs = rapid.SliceOfNDistinct(rapid.Custom(drawJob), 1, 6, func(j Job) string { return j.Name }).Draw(t, "jobs")
 	drawChains(t, s)
-	s.Definitions = []Definition{drawDefinition(t, KindCalendar), drawDefinition(t, KindPause), drawDefinition(t, KindResource)}
+	s.Definitions = []Definition{drawDefinition(t, KindCalendar), drawDefinition(t, KindPause), drawDefinition(t, KindResource), drawDefinition(t, KindScope)}
+	s.Users = []Users{{Member: "m1", Names: []string{"shop", "admin:admin"}}}
 	s.Clients = drawSome(t, "clients", drawClients)
 	s.Steps = drawSome(t, "steps", func(t *rapid.T) Step { return drawStep(t, s) })
 	s.Faults = slices.Concat(
@@ -171,6 +172,10 @@ func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
 		d.Dates = drawEntries(t, 1)
 		return d
 	}
+	if kind == KindScope {
+		d.Members, d.RunAs = []Place{{Key: "team", Value: "shop"}}, []string{"shop", "admin:admin"}
+		return d
+	}
 	if kind == KindResource {
 		d.Capacity = rapid.IntRange(0, 9).Draw(t, "capacity")
 		return d
@@ -286,7 +291,7 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 		st.Put = drawJob(t)
 		st.Put.Times = 0
 		st.Job = st.Put.Name
-	case StepPutCalendar, StepPutPause, StepPutResource:
+	case StepPutCalendar, StepPutPause, StepPutResource, StepPutScope:
 		st.Definition = drawDefinition(t, st.Verb.kind())
 	case StepDeleteCalendar, StepDeletePause, StepResumePause, StepDeleteResource:
 		i := slices.IndexFunc(s.Definitions, func(d Definition) bool { return d.Kind == st.Verb.kind() })
@@ -317,6 +322,8 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 		if st.Values = drawPairs(t); st.Date == "" {
 			st.Key, st.Due = drawText(t, "c-*"), drawOptional(t)
 		}
+	case StepPing:
+		st.Start, st.Key = rapid.Bool().Draw(t, "start"), drawText(t, "r-*")
 	case StepCancelBooking:
 		st.Key = "c-1"
 	case StepRepair:

@@ -127,12 +127,15 @@ type Step struct {
 	Running    bool       // for StepCancelBackfill: also the running executions
 
 	Values []Pair        // the parameters of a run or backfill, the results of a repair that is Done, or a message
-	Key    string        // for StepRun, which is a booking if it has Key or Due; for StepCancelBooking
+	Key    string        // for StepRun, which is a booking if it has Key or Due; for StepCancelBooking; the run id of StepPing
 	Due    time.Duration // for StepRun, after the start of the run; 0: now
 	Done   bool          // for StepRepair: it succeeds without running
 	Source string        // the path of a file, or the topic of a message
 	On     []string      // the members that have the file
 	Takes  time.Duration // how long the file grows
+
+	Start, Log bool // for StepPing; with neither, the run has ended
+	Exit       int  // with this code
 }
 
 // StepVerb is the kind of request of a step.
@@ -162,6 +165,8 @@ const (
 	StepPutFile         StepVerb = "put file"
 	StepDeleteFile      StepVerb = "delete file"
 	StepPutMessage      StepVerb = "put message"
+	StepPing            StepVerb = "ping"
+	StepPutScope        StepVerb = "put scope"
 )
 
 // scheduler distinguishes the steps that pause and resume the scheduler from the faults that pause and resume members.
@@ -172,7 +177,7 @@ var stepVerbs = vocabulary[StepVerb]{
 	words: []StepVerb{
 		StepRun, StepToggle, StepDelete, StepClear, StepPut, StepCancel, StepPauseScheduler, StepResumeScheduler,
 		StepPutCalendar, StepDeleteCalendar, StepPutPause, StepDeletePause, StepResumePause, StepBackfill, StepCancelBackfill,
-		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair, StepPutFile, StepDeleteFile, StepPutMessage,
+		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair, StepPutFile, StepDeleteFile, StepPutMessage, StepPing, StepPutScope,
 	},
 }
 

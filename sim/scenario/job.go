@@ -67,6 +67,8 @@ type Job struct {
 	PauseAfter    int
 	Watches       string // a pattern of files; not validated here
 	Listens       string // a topic
+	Elsewhere     bool   // steps report its runs; the behavior of the process does not apply
+	Su            string // the user that it chooses
 
 	Line int
 }

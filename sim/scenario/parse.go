@@ -67,11 +67,13 @@ var statements = []statement{
 	{"set", true, (*parser).sets},
 	{"tag", false, (*parser).tag},
 	{"slots", false, (*parser).slots},
+	{"users", false, (*parser).users},
 	{"cluster", true, (*parser).cluster},
 	{"network", true, (*parser).network},
 	{"calendar", false, define(KindCalendar)},
 	{"pause", false, define(KindPause)},
 	{"resource", false, define(KindResource)},
+	{"scope", false, define(KindScope)},
 	{"job", false, (*parser).job},
 	{"clients", false, (*parser).clients},
 	{"at", false, (*parser).at},
@@ -255,6 +257,15 @@ func (p *parser) slots(l *line) {
 	}
 	for _, m := range members {
 		p.s.Slots = append(p.s.Slots, Slots{Member: m, N: n, Resources: resources, Line: l.no})
+	}
+}
+
+func (p *parser) users(l *line) {
+	members := unique(l, list(l, l.member))
+	l.expect("as")
+	names := l.entries("a user")
+	for _, m := range members {
+		p.s.Users = append(p.s.Users, Users{Member: m, Names: names, Line: l.no})
 	}
 }
 

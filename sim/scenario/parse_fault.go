@@ -74,7 +74,9 @@ func isVerb(word string) bool {
 }
 
 // isSoftVerb reports whether word is a verb that jobs can be named like, because released scenarios could.
-func isSoftVerb(word string) bool { return word == string(StepBackfill) || word == string(StepRepair) }
+func isSoftVerb(word string) bool {
+	return word == string(StepBackfill) || word == string(StepRepair) || word == string(StepPing)
+}
 
 // aboutEvery reads a line that begins with about.
 func (p *parser) aboutEvery(l *line) {
@@ -123,6 +125,10 @@ var stepOptions = map[StepVerb][]option[Step]{
 		scalar("date", func(s *Step) *string { return &s.Date }, func(l *line) string { return l.checkDate(l.word("a date")) }, func(date string) string { return date }),
 		keyOption, duration("due", func(s *Step) *time.Duration { return &s.Due }), withOption,
 	},
+	StepPing: {
+		bare("start", func(s *Step) *bool { return &s.Start }), bare("log", func(s *Step) *bool { return &s.Log }),
+		number("exit", "an exit code", func(s *Step) *int { return &s.Exit }), plain("rid", "a run id", func(s *Step) *string { return &s.Key }),
+	},
 	StepBackfill:       {withOption},
 	StepCancelBooking:  {keyOption},
 	StepRepair:         {bare("done", func(s *Step) *bool { return &s.Done }), withOption},
@@ -143,7 +149,7 @@ func (p *parser) step(l *line, w When, verb StepVerb) {
 		if l.ok() && s.Put.Times > 0 {
 			l.failf("put writes a single job; times works only on lines that begin with job")
 		}
-	case StepPutCalendar, StepPutPause, StepPutResource:
+	case StepPutCalendar, StepPutPause, StepPutResource, StepPutScope:
 		s.Definition = readDefinition(l, verb.kind())
 	case StepDeleteCalendar, StepDeletePause, StepResumePause, StepDeleteResource:
 		s.Definition = Definition{Kind: verb.kind(), Name: l.definitionName(verb.kind())}

@@ -14,7 +14,7 @@ import (
 // alike compares scenarios or their parts, ignoring line numbers and the difference between nil and empty.
 var alike = cmp.Options{
 	cmpopts.EquateEmpty(),
-	cmpopts.IgnoreFields(Tag{}, "Line"), cmpopts.IgnoreFields(Slots{}, "Line"), cmpopts.IgnoreFields(Job{}, "Line"), cmpopts.IgnoreFields(Definition{}, "Line"),
+	cmpopts.IgnoreFields(Tag{}, "Line"), cmpopts.IgnoreFields(Slots{}, "Line"), cmpopts.IgnoreFields(Users{}, "Line"), cmpopts.IgnoreFields(Job{}, "Line"), cmpopts.IgnoreFields(Definition{}, "Line"),
 	cmpopts.IgnoreFields(Clients{}, "Line"), cmpopts.IgnoreFields(Step{}, "Line"), cmpopts.IgnoreFields(Fault{}, "Line"),
 	cmpopts.IgnoreFields(Promise{}, "Line"), cmpopts.IgnoreFields(Waiver{}, "Line"), cmpopts.IgnoreFields(Expect{}, "Line"),
 	cmpopts.IgnoreFields(Knob{}, "Line"), cmpopts.IgnoreFields(MustBreak{}, "Line"), cmpopts.IgnoreFields(Engines{}, "Line"),
@@ -88,6 +88,8 @@ func TestParseJobOptions(t *testing.T) {
 		"pause-after 3":                 {PauseAfter: 3},
 		"watches /in/*.csv":             {Watches: "/in/*.csv"},
 		"listens orders":                {Listens: "orders"},
+		"elsewhere":                     {Elsewhere: true},
+		"su admin":                      {Su: "admin"},
 		"scope shop":                    {Scope: "shop"},
 		"for-date previous":             {ForDate: Previous},
 		"finish-by 07:00":               {FinishBy: "07:00"},

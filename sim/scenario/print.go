@@ -110,6 +110,9 @@ func (s *Scenario) memberRows() []row {
 	for _, sl := range s.Slots {
 		rows = append(rows, row{"slots", fmt.Sprintf("%s %d %s", sl.Member, sl.N, showPairs(sl.Resources))})
 	}
+	for _, u := range s.Users {
+		rows = append(rows, row{"users", u.Member + " as " + showEntries(u.Names)})
+	}
 	if s.Cluster != (Cluster{}) {
 		rows = append(rows, row{"cluster", showOptions(clusterOptions, &s.Cluster)})
 	}
@@ -228,7 +231,7 @@ func (w When) clauses(lasts Range) []string {
 func (s Step) String() string {
 	rest := s.Job + s.Definition.Name + s.Source
 	switch s.Verb {
-	case StepPutCalendar, StepPutPause, StepPutResource:
+	case StepPutCalendar, StepPutPause, StepPutResource, StepPutScope:
 		return "put " + s.Definition.String()
 	case StepPut:
 		rest = s.Job + " " + s.Put.Schedule.String() + " " + showOptions(jobOptions, &s.Put)

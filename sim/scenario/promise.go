@@ -76,6 +76,8 @@ const (
 	Mended              PromiseName = "mended"
 	WithinCapacity      PromiseName = "within"
 	InTurn              PromiseName = "in-turn"
+	Heard               PromiseName = "heard"
+	Apart               PromiseName = "apart"
 	Calm                PromiseName = "calm"
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
 )
@@ -86,7 +88,7 @@ var promises = vocabulary[PromiseName]{
 		EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
 		JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 		ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
-		Booked, Handed, Mended, WithinCapacity, InTurn, Calm, OwnPromises,
+		Booked, Handed, Mended, WithinCapacity, InTurn, Heard, Apart, Calm, OwnPromises,
 	},
 }
 

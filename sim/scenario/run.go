@@ -23,7 +23,7 @@ const Settle = 2 * time.Second
 
 // NeedsUpgrade reports whether j has an option that previous releases do not support, other than compat.
 func (j Job) NeedsUpgrade() bool {
-	return j.ForDate != "" || j.FinishBy != "" || j.PauseAfter > 0 || j.HasTriggers() ||
+	return j.ForDate != "" || j.FinishBy != "" || j.PauseAfter > 0 || j.HasTriggers() || j.Elsewhere ||
 		len(j.Days.Only)+len(j.Days.Except)+len(j.WaitsFor)+len(j.Params)+len(j.Results)+len(j.Uses) > 0
 }
 
@@ -33,6 +33,17 @@ func (j Job) HasTriggers() bool { return j.Watches != "" || j.Listens != "" }
 // UsesTriggers reports whether a job has triggers, or a step writes files or messages.
 func (s *Scenario) UsesTriggers() bool {
 	return slices.ContainsFunc(s.Jobs, Job.HasTriggers) || slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Source != "" || st.Put.HasTriggers() })
+}
+
+// UsesPings reports whether a job runs elsewhere, or a step pings.
+func (s *Scenario) UsesPings() bool {
+	return slices.ContainsFunc(s.Jobs, func(j Job) bool { return j.Elsewhere }) || slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Verb == StepPing || st.Put.Elsewhere })
+}
+
+// UsesScopes reports whether a scope is defined, or a member has users.
+func (s *Scenario) UsesScopes() bool {
+	return len(s.Users) > 0 || slices.ContainsFunc(s.Definitions, func(d Definition) bool { return d.Kind == KindScope }) ||
+		slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Verb == StepPutScope })
 }
 
 // Numbered returns the step as it is taken the nth time, with n for each * in its key, path and values.

@@ -29,6 +29,7 @@ type Scenario struct {
 
 	Tags    []Tag
 	Slots   []Slots
+	Users   []Users
 	Cluster Cluster
 	Network Network
 
@@ -77,6 +78,13 @@ type Slots struct {
 	N         int    // at least 1
 	Resources []Pair // what else the member has
 	Line      int
+}
+
+// Users are system users that a member runs jobs as, like the key run-as of its configuration. Several entries add up.
+type Users struct {
+	Member string
+	Names  []string
+	Line   int
 }
 
 // Cluster has the cluster settings that a scenario can change. Zero means the product's default.
@@ -219,6 +227,7 @@ func (s *Scenario) Clone() *Scenario {
 	c.Sets = slices.Clone(s.Sets)
 	c.Tags = slices.Clone(s.Tags)
 	c.Slots = slices.Clone(s.Slots)
+	c.Users = slices.Clone(s.Users)
 	c.Definitions = slices.Clone(s.Definitions)
 	c.Jobs = slices.Clone(s.Jobs)
 	c.Clients = slices.Clone(s.Clients)

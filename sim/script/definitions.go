@@ -30,6 +30,10 @@ func resourceOf(d scenario.Definition) orrery.Resource {
 	return orrery.Resource{Name: d.Name, Capacity: int64(d.Capacity)}
 }
 
+func scopeOf(d scenario.Definition) orrery.Scope {
+	return orrery.Scope{Name: d.Name, Members: tagsOf(d.Members), RunAs: d.RunAs}
+}
+
 func pauseOf(d scenario.Definition, start time.Time) orrery.Pause {
 	return orrery.Pause{
 		Name: d.Name, From: timeOf(d.From, start), Until: timeOf(d.Until, start), Schedule: d.Cron, For: d.For, Timezone: d.Zone, Days: daysOf(d.Days),
@@ -47,6 +51,8 @@ func writeNamed(verb scenario.StepVerb, d scenario.Definition, start time.Time) 
 	switch d.Kind {
 	case scenario.KindPause:
 		write.Named = wire.FromPause(pauseOf(d, start))
+	case scenario.KindScope:
+		write.Named = wire.FromScope(scopeOf(d))
 	case scenario.KindResource:
 		write.Named = wire.FromResource(resourceOf(d))
 	}
@@ -57,7 +63,7 @@ func writeNamed(verb scenario.StepVerb, d scenario.Definition, start time.Time) 
 // latest version of the state, so after an upgrade they must wait until it is raised. define converts a job, as [Definition] does.
 func (b *Jobs) Setup(s *scenario.Scenario, define func(name string, j scenario.Job) orrery.Job) (plain, newer []*orrerypb.Request) {
 	plain = append(plain, Configure(Config(s)))
-	for _, kind := range []scenario.DefinitionKind{scenario.KindCalendar, scenario.KindPause, scenario.KindResource} {
+	for _, kind := range []scenario.DefinitionKind{scenario.KindCalendar, scenario.KindPause, scenario.KindResource, scenario.KindScope} {
 		for _, d := range s.Definitions {
 			if d.Kind == kind {
 				newer = append(newer, writeNamed("", d, s.Starts))
@@ -67,7 +73,8 @@ func (b *Jobs) Setup(s *scenario.Scenario, define func(name string, j scenario.J
 	isNewer := map[string]bool{}
 	for _, name := range b.Names {
 		j := b.Defs[name]
-		if j.NeedsUpgrade() || slices.ContainsFunc(j.Upstream(), func(n scenario.Need) bool { return isNewer[n.Job] }) {
+		scoped := slices.ContainsFunc(s.Definitions, func(d scenario.Definition) bool { return d.Kind == scenario.KindScope && d.Name == j.Scope })
+		if j.NeedsUpgrade() || scoped || slices.ContainsFunc(j.Upstream(), func(n scenario.Need) bool { return isNewer[n.Job] }) {
 			newer, isNewer[name] = append(newer, Put(define(name, j))), true
 		} else {
 			plain = append(plain, Put(define(name, j)))
@@ -100,6 +107,8 @@ func checkDefinitions(s *scenario.Scenario) (orrery.ClusterConfig, error) {
 			err = cmp.Or(cfg.Calendars.Check(daysOf(d.Days)), pauseOf(d, s.Starts).Validate(cfg))
 		case scenario.KindResource:
 			err = resourceOf(d).Validate()
+		case scenario.KindScope:
+			err = scopeOf(d).Validate()
 		}
 		if err != nil {
 			return cfg, fmt.Errorf("%s:%d: %s %s: %w", s.Name, d.Line, d.Kind, d.Name, err)

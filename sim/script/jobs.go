@@ -91,6 +91,12 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 	if j.NotifyBefore {
 		w.Notify.Before = webhook
 	}
+	if j.Su != "" {
+		w.ExecutorConfig["su"] = j.Su
+	}
+	if j.Elsewhere {
+		w.Executor, w.ExecutorConfig = orrery.ExecutorElsewhere, nil
+	}
 	if j.Everywhere {
 		w.Targets = orrery.TargetsAll
 	}
@@ -229,6 +235,7 @@ func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenari
 		Delivery: wordOf(deliveryWords, full.Delivery), OnLost: wordOf(onLostWords, def.OnLost), Everywhere: where.Count() == 0,
 		Disabled: def.Disabled, Ephemeral: def.Ephemeral, History: def.History, Compat: wordOf(compatWords, cmp.Or(def.Compat, cfg.Compat)),
 		Scope: def.Scope(), ForDate: wordOf(forDateWords, def.ForDate), WaitsFor: needsLike(def.WaitFor), FinishBy: def.FinishBy, PauseAfter: def.PauseAfter,
+		Elsewhere: def.Elsewhere(), Su: def.ExecutorConfig["su"],
 		Days: scenario.Days{Only: def.Days.Only, Except: def.Days.Except, Instead: wordOf(insteadWords, def.Days.Instead)},
 		Gap:  wordOf(gapWords, def.DST.Gap), Repeat: wordOf(repeatWords, def.DST.Repeat),
 		Retries: def.Retry.Max, RetryOn: wordOf(retryNodeWords, def.Retry.Node), RetryAfter: wordOf(retryAfterWords, def.Retry.On),

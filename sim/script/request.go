@@ -45,7 +45,7 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 	r := &orrerypb.Request{}
 	switch s.Verb {
 	case scenario.StepPutCalendar, scenario.StepDeleteCalendar, scenario.StepPutPause, scenario.StepDeletePause, scenario.StepResumePause,
-		scenario.StepPutResource, scenario.StepDeleteResource:
+		scenario.StepPutResource, scenario.StepDeleteResource, scenario.StepPutScope:
 		return writeNamed(s.Verb, s.Definition, start)
 	case scenario.StepBackfill:
 		b := s.Backfill
@@ -54,6 +54,8 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 		}}
 	case scenario.StepRun:
 		return run(s, start)
+	case scenario.StepPing:
+		r.Body = &orrerypb.Request_Ping{Ping: pingOf(s)}
 	case scenario.StepCancelBooking:
 		r.Body = &orrerypb.Request_CancelBooking{CancelBooking: &orrerypb.CancelBooking{Job: s.Job, Key: s.Key}}
 	case scenario.StepToggle:

@@ -79,6 +79,16 @@ func run(s scenario.Step, start time.Time) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: s.Job}}}
 }
 
+func pingOf(s scenario.Step) *orrerypb.PingRequest {
+	p := &orrerypb.PingRequest{Name: s.Job, RunId: s.Key, From: "outside", Signal: &orrerypb.PingRequest_ExitCode{ExitCode: uint32(s.Exit)}}
+	if s.Start {
+		p.Signal = &orrerypb.PingRequest_Start{Start: true}
+	} else if s.Log {
+		p.Signal = &orrerypb.PingRequest_Log{Log: true}
+	}
+	return p
+}
+
 // Lookup returns the read that finds the backfill or execution that a step is about, or nil if it needs none. [Found] continues
 // with its response.
 func Lookup(s scenario.Step) *orrerypb.Request {

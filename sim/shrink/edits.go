@@ -52,6 +52,7 @@ func (k *shrinker) removeLines() {
 	k.fewerMembers()
 	k.removeOf("without tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) { s.Tags = remaining(s.Tags, gone) })
 	k.removeOf("without slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) { s.Slots = remaining(s.Slots, gone) })
+	k.removeOf("without users", len(k.best.Users), func(s *scenario.Scenario, gone func(int) bool) { s.Users = remaining(s.Users, gone) })
 	k.removeOf("without expects", len(k.best.Expects), func(s *scenario.Scenario, gone func(int) bool) { s.Expects = remaining(s.Expects, gone) })
 	k.removeOf("without promises", len(k.best.Promises), func(s *scenario.Scenario, gone func(int) bool) { s.Promises = remaining(s.Promises, gone) })
 	k.removeOf("without knobs", len(k.best.Knobs), func(s *scenario.Scenario, gone func(int) bool) { s.Knobs = remaining(s.Knobs, gone) })
@@ -161,6 +162,10 @@ func dropMembers(s *scenario.Scenario, gone func(number int) bool) {
 	s.Members = left
 	s.Tags = remaining(s.Tags, func(i int) bool { return missing(s.Tags[i].Member) })
 	s.Slots = remaining(s.Slots, func(i int) bool { return missing(s.Slots[i].Member) })
+	s.Users = remaining(s.Users, func(i int) bool { return missing(s.Users[i].Member) })
+	for i := range s.Users {
+		s.Users[i].Member = names[s.Users[i].Member]
+	}
 	for i := range s.Tags {
 		s.Tags[i].Member = names[s.Tags[i].Member]
 	}

@@ -45,6 +45,9 @@ func Check(s *scenario.Scenario) error {
 	if s.UsesCompat() || s.Cluster.NotifyWhen != "" {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot set compat or notify-when: only the model can", s.Name))
 	}
+	if s.UsesPings() || s.UsesScopes() {
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot have pings, scopes or users: only the model can", s.Name))
+	}
 	if s.UsesTriggers() {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have files or messages: only the model can", s.Name))
 	}
