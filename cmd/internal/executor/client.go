@@ -350,7 +350,7 @@ func (c *Client) Forget(fence orrery.Fence) {
 	defer c.mu.Unlock()
 	if p, a := c.lookup(fence); a != nil && !a.running {
 		a.forget = true
-		p.markDirty(fence)
+		p.markForgotten(fence)
 	}
 }
 

@@ -24,6 +24,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
@@ -235,6 +237,18 @@ func BenchmarkTrue(b *testing.B) {
 	benchmark(b, func(uint64) (string, map[string]string) { return "shell", map[string]string{"command": "true"} })
 }
 
+// BenchmarkEcho is BenchmarkTrue with a line of output.
+func BenchmarkEcho(b *testing.B) {
+	benchmark(b, func(uint64) (string, map[string]string) { return "shell", map[string]string{"command": "echo done"} })
+}
+
+// cpuOf returns the CPU time of a process, without its children.
+func cpuOf(pid int) time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(int32(^pid<<3|2), &t) // as clock_getcpuclockid
+	return time.Duration(t.Nano())
+}
+
 // benchmark runs as many concurrent attempts as a member with two cores has slots.
 func benchmark(b *testing.B, attempt func(fence uint64) (string, map[string]string)) {
 	dir := b.TempDir()
@@ -245,6 +259,11 @@ func benchmark(b *testing.B, attempt func(fence uint64) (string, map[string]stri
 		fence++
 		kind, config := attempt(fence)
 		m.Start(order(fence, kind, config))
+	}
+	pids := map[string]int{"agent": os.Getpid(), "supervisor": supervisorPID(dir)}
+	for name, pid := range pids {
+		before := cpuOf(pid)
+		defer func() { b.ReportMetric(float64((cpuOf(pid)-before).Microseconds())/float64(b.N), name+"-µs/op") }()
 	}
 	began := time.Now()
 	b.ResetTimer()

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protodelim"
@@ -35,6 +36,7 @@ type peer struct {
 	conn    *connection                                    // used only by run, once that has started
 	stopped chan struct{}                                  // closed after the last delivery
 	wake    chan struct{}
+	later   *time.Timer // wakes it after forgetDelay
 
 	retiring     bool // started by an earlier agent: it gets no new attempts
 	attempts     map[orrery.Fence]*attempt
@@ -68,6 +70,7 @@ func attemptID(a *attempt) orrery.AttemptID {
 type connection struct {
 	net.Conn
 	r        *bufio.Reader
+	w        *bufio.Writer
 	protocol uint32 // the supervisor's version
 	found    []*supervisorpb.Held
 }
@@ -75,6 +78,7 @@ type connection struct {
 // newPeer returns a peer with an existing connection.
 func (c *Client) newPeer(conn *connection, connect func(ctx context.Context) (*connection, error)) *peer {
 	p := &peer{c: c, connect: connect, conn: conn, stopped: make(chan struct{}), wake: make(chan struct{}, 1), attempts: map[orrery.Fence]*attempt{}}
+	p.later = time.AfterFunc(forgetDelay, p.notify)
 	for _, h := range conn.found {
 		if h.GetEnded() == nil {
 			p.attempts[supervisor.FenceOf(h)] = &attempt{run: h.GetRun(), running: true, leased: true}
@@ -128,11 +132,28 @@ func (p *peer) attempt(fence orrery.Fence) *attempt {
 }
 
 func (p *peer) markDirty(fence orrery.Fence) {
+	p.enqueue(fence)
+	p.notify()
+}
+
+// enqueue sends the changes of an attempt with the next order.
+func (p *peer) enqueue(fence orrery.Fence) {
 	if a := p.attempts[fence]; !a.queued {
 		a.queued = true
 		p.dirty = append(p.dirty, fence)
 	}
-	p.notify()
+}
+
+// forgetDelay is how long a Forget waits for another order to travel with. On a busy member, that
+// saves a wake-up of the supervisor for each attempt.
+const forgetDelay = 50 * time.Millisecond
+
+// markForgotten schedules a Forget.
+func (p *peer) markForgotten(fence orrery.Fence) {
+	if len(p.dirty) == 0 { // otherwise a write is already scheduled
+		p.later.Reset(forgetDelay)
+	}
+	p.enqueue(fence)
 }
 
 func (p *peer) notify() {
@@ -231,9 +252,9 @@ func (p *peer) exchange(conn *connection) (replaced bool) {
 			}
 		}
 	}()
-	heard := make(chan struct{}, 1)
+	var heard atomic.Bool
 	if conn.protocol >= supervisor.ProtocolPings && p.kill != nil {
-		go p.watch(conn, heard, read)
+		go p.watch(conn, &heard, read)
 	}
 	defer func() { <-written }()
 	defer conn.Close()
@@ -243,10 +264,7 @@ func (p *peer) exchange(conn *connection) (replaced bool) {
 		if err := supervisor.Delimited.UnmarshalFrom(conn.r, &a); err != nil {
 			return false
 		}
-		select {
-		case heard <- struct{}{}:
-		default:
-		}
+		heard.Store(true)
 		switch a := a.GetBody().(type) {
 		case *supervisorpb.Answer_Started:
 			p.c.deliver(actors.ProcessStarted{Fence: orrery.Fence(a.Started.GetFence())})
@@ -265,7 +283,7 @@ const pingInterval = orrery.LeaseMargin / 4
 // watch kills a supervisor that is suspended or hangs, together with its attempts, as nothing
 // would enforce their timeouts and lease. It waits for HangTimeout, but only for two pings if the
 // lease of a running attempt has expired.
-func (p *peer) watch(conn *connection, heard, over <-chan struct{}) {
+func (p *peer) watch(conn *connection, heard *atomic.Bool, over <-chan struct{}) {
 	tick := time.NewTicker(pingInterval)
 	defer tick.Stop()
 	pinged := time.Time{} // the first unanswered ping; zero: none
@@ -273,10 +291,10 @@ func (p *peer) watch(conn *connection, heard, over <-chan struct{}) {
 		select {
 		case <-over:
 			return
-		case <-heard:
-			pinged = time.Time{}
-			continue
 		case <-tick.C:
+		}
+		if heard.Swap(false) {
+			pinged = time.Time{}
 		}
 		silent := time.Since(pinged)
 		switch {
@@ -381,17 +399,16 @@ func (p *peer) resume(conn *connection) {
 
 // write sends what is pending. It returns false if the connection has failed.
 func (p *peer) write(conn *connection) bool {
-	w := bufio.NewWriter(conn)
 	orders, refused, last := p.orders(conn)
 	for _, h := range refused {
 		p.ended(h)
 	}
 	for _, o := range orders {
-		if _, err := protodelim.MarshalTo(w, o); err != nil {
+		if _, err := protodelim.MarshalTo(conn.w, o); err != nil {
 			return false
 		}
 	}
-	return w.Flush() == nil && !last
+	return conn.w.Flush() == nil && !last
 }
 
 // orders returns the pending messages. The lease comes first, as leased attempts need it.
@@ -435,6 +452,7 @@ func (p *peer) orders(conn *connection) (all []proto.Message, refused []*supervi
 		}
 	}
 	p.dirty = nil
+	p.later.Stop()
 	p.done = p.retiring && len(p.attempts) == 0
 	if p.done || p.c.closing {
 		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Bye{Bye: &supervisorpb.Bye{}}})
@@ -451,7 +469,7 @@ func (c *Client) hello(ctx context.Context, raw net.Conn) (*connection, error) {
 	hello := &supervisorpb.Hello{
 		Protocol: supervisor.Protocol, Release: c.cfg.Release, Incarnation: c.cfg.Incarnation, Settings: c.settings(),
 	}
-	conn := &connection{Conn: raw, r: bufio.NewReader(raw)}
+	conn := &connection{Conn: raw, r: bufio.NewReader(raw), w: bufio.NewWriter(raw)}
 	if _, err := protodelim.MarshalTo(raw, &supervisorpb.Order{Body: &supervisorpb.Order_Hello{Hello: hello}}); err != nil {
 		return nil, nil // it has ended in the meantime
 	}

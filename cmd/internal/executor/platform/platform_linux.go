@@ -235,3 +235,9 @@ func (u User) assumeFileIdentity() error {
 	none := [2]unix.CapUserData{}
 	return unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0])
 }
+
+// Pipe returns the descriptors of a new pipe, which child processes do not inherit.
+func Pipe() (ends [2]int, err error) {
+	err = unix.Pipe2(ends[:], unix.O_CLOEXEC)
+	return ends, err
+}

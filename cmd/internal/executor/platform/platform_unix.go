@@ -4,6 +4,7 @@ package platform
 
 import (
 	"os"
+	"syscall"
 
 	"github.com/orrery-scheduler/orrery"
 )
@@ -36,4 +37,15 @@ func CheckRunAs(runAs string) error {
 		return orrery.Invalidf("run-as %q: only supported on Linux: remove it, and start the agent as the user for its jobs", runAs)
 	}
 	return nil
+}
+
+// Pipe returns the descriptors of a new pipe, which child processes do not inherit.
+func Pipe() (ends [2]int, err error) {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err = syscall.Pipe(ends[:]); err == nil {
+		syscall.CloseOnExec(ends[0])
+		syscall.CloseOnExec(ends[1])
+	}
+	return ends, err
 }

@@ -117,7 +117,7 @@ func (u User) CanEnter(dir string) bool {
 // DefaultDir returns the default working directory of the user's jobs: the supervisor's (""), or
 // the home directory as in cron if the user may not enter that.
 func (u User) DefaultDir() string {
-	here, err := os.Getwd()
+	here, err := syscall.Getwd()
 	if err == nil && u.CanEnter(here) {
 		return ""
 	}

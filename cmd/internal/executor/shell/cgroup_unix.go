@@ -127,10 +127,10 @@ func (g *cgroups) close() {
 
 // cgroup is the cgroup of one attempt. Methods on nil do nothing.
 type cgroup struct {
-	path   string
-	dir    *os.File
-	memory bool
-	parent *cgroups
+	path    string
+	removed bool
+	memory  bool
+	parent  *cgroups
 }
 
 // create creates a cgroup, or returns nil if that is not possible. If keep is set, its processes
@@ -143,9 +143,9 @@ func (g *cgroups) create(fence orrery.Fence, memLimit int64, keep bool) *cgroup 
 		g.release()
 	}
 	c := &cgroup{path: g.path(fence, keep), parent: g}
-	err := os.MkdirAll(c.path, 0o755)
-	if err == nil {
-		c.dir, err = os.Open(c.path)
+	err := os.Mkdir(c.path, 0o755)
+	if err != nil { // it exists, or its parent no longer does
+		err = os.MkdirAll(c.path, 0o755)
 	}
 	if err != nil {
 		g.log.Warn("an attempt runs without a cgroup", "error", err)
@@ -157,6 +157,15 @@ func (g *cgroups) create(fence orrery.Fence, memLimit int64, keep bool) *cgroup 
 		_ = c.set("memory.swap.max", "0")
 	}
 	return c
+}
+
+// open returns a descriptor of its directory, which the caller must close.
+func (c *cgroup) open() (fd int, ok bool) {
+	if c == nil {
+		return 0, false
+	}
+	fd, err := unix.Open(c.path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	return fd, err == nil
 }
 
 func (c *cgroup) set(file, value string) error {
@@ -210,18 +219,24 @@ func (c *cgroup) oomReason() string {
 // release lets the remaining processes run. The cgroup is removed when they have ended.
 func (c *cgroup) release() {
 	if c != nil {
-		c.dir.Close()
 		c.parent.release(c.path)
 	}
 }
 
+// removeIfEmpty removes the cgroup if it has no processes, which one system call finds out. A cgroup
+// with a memory limit stays, for oomReason.
+func (c *cgroup) removeIfEmpty() bool {
+	if c == nil || c.memory {
+		return false
+	}
+	c.removed = unix.Rmdir(c.path) == nil
+	return c.removed
+}
+
 // remove ends the remaining processes and removes the cgroup.
 func (c *cgroup) remove() {
-	if c == nil {
+	if c == nil || c.removed {
 		return
-	}
-	if c.dir != nil {
-		c.dir.Close()
 	}
 	c.kill()
 	var err error

@@ -10,7 +10,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -59,8 +58,8 @@ func parseCommand(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (c command
 	return c, o.Err()
 }
 
-// newCmd returns a job's process, set up as by cron.
-func newCmd(c command, u platform.User, run *orrerypb.RunAttempt, s *supervisorpb.Settings) (*exec.Cmd, error) {
+// newProgram returns a job's process, set up as by cron.
+func newProgram(c command, u platform.User, run *orrerypb.RunAttempt, s *supervisorpb.Settings) (*program, error) {
 	env := baseEnvironment(u, s.GetJobEnv())
 	for _, v := range task.Environment(run) {
 		env.Set(v.Name, v.Value)
@@ -86,9 +85,7 @@ func newCmd(c command, u platform.User, run *orrerypb.RunAttempt, s *supervisorp
 	if err != nil {
 		return nil, err
 	}
-	return &exec.Cmd{Path: path, Args: c.Args, Env: env.Lines, Dir: dir, SysProcAttr: &syscall.SysProcAttr{
-		Setpgid: true, Credential: u.Credential,
-	}}, nil
+	return &program{path, c.Args, syscall.ProcAttr{Env: env.Lines, Dir: dir, Sys: &syscall.SysProcAttr{Setpgid: true, Credential: u.Credential}}}, nil
 }
 
 // inheritedVariables are the variables of the agent that all jobs get. Others may be secret, such as
@@ -172,30 +169,18 @@ func findProgram(name, dir, path string) (string, error) {
 }
 
 // asScript returns cmd run by a shell if it is a script without an interpreter line, or nil.
-func asScript(cmd *exec.Cmd, err error) *exec.Cmd {
+func asScript(cmd *program, err error) *program {
 	if !errors.Is(err, syscall.ENOEXEC) {
 		return nil
 	}
 	if head := headOf(cmd); len(head) == 0 || bytes.IndexByte(head, 0) >= 0 {
 		return nil
 	}
-	script := cloneCmd(cmd)
-	script.Path, script.Args = orrery.DefaultShell, append([]string{orrery.DefaultShell, cmd.Path}, cmd.Args[1:]...)
-	return script
-}
-
-// cloneCmd returns a copy of cmd as before its start, since a command can only be started
-// once.
-func cloneCmd(cmd *exec.Cmd) *exec.Cmd {
-	attributes := *cmd.SysProcAttr
-	return &exec.Cmd{
-		Path: cmd.Path, Args: cmd.Args, Env: cmd.Env, Dir: cmd.Dir,
-		Stdin: cmd.Stdin, Stdout: cmd.Stdout, Stderr: cmd.Stderr, SysProcAttr: &attributes,
-	}
+	return &program{orrery.DefaultShell, append([]string{orrery.DefaultShell, cmd.Path}, cmd.Args[1:]...), cmd.ProcAttr}
 }
 
 // pathOf returns the path of cmd's program as seen from this process.
-func pathOf(cmd *exec.Cmd) string {
+func pathOf(cmd *program) string {
 	if filepath.IsAbs(cmd.Path) {
 		return cmd.Path
 	}
@@ -203,7 +188,7 @@ func pathOf(cmd *exec.Cmd) string {
 }
 
 // headOf returns the beginning of a program, to determine its type.
-func headOf(cmd *exec.Cmd) []byte {
+func headOf(cmd *program) []byte {
 	f, err := os.Open(pathOf(cmd))
 	if err != nil {
 		return nil
@@ -215,7 +200,7 @@ func headOf(cmd *exec.Cmd) []byte {
 }
 
 // startError explains why a process did not start, and what would help.
-func startError(cmd *exec.Cmd, u platform.User, c command, err error) error {
+func startError(cmd *program, u platform.User, c command, err error) error {
 	if cmd.Dir != "" {
 		info, statErr := os.Stat(cmd.Dir)
 		switch {
@@ -240,7 +225,7 @@ func startError(cmd *exec.Cmd, u platform.User, c command, err error) error {
 }
 
 // startHint explains a system error about a program.
-func startHint(cmd *exec.Cmd, u platform.User, err error) string {
+func startHint(cmd *program, u platform.User, err error) string {
 	if errors.Is(err, syscall.E2BIG) {
 		return ": each argument and variable is limited to 128 KB"
 	}

@@ -18,7 +18,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -109,12 +108,12 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 	if !c.detached {
 		c.results = sh.results.name(u, sh.Sockets)
 	}
-	cmd, err := newCmd(c, u, run, s)
+	cmd, err := newProgram(c, u, run, s)
 	if err != nil {
 		return task.Plan{}, err
 	}
 	_, fence := wire.ToAttempt(run.GetAttempt())
-	sh.System.DieWithParent(cmd.SysProcAttr) // nothing would manage the job without its supervisor
+	sh.System.DieWithParent(cmd.Sys) // nothing would manage the job without its supervisor
 	return task.Plan{Timeout: c.timeout, Start: func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
 		return sh.run(fence, cmd, u, c, out, ended)
 	}}, nil
@@ -152,7 +151,7 @@ func (j *job) Kill() {
 	}
 }
 
-func (sh *Executor) run(fence orrery.Fence, cmd *exec.Cmd, u platform.User, c command, out *task.Output, ended func(task.Exit)) (_ task.Task, err error) {
+func (sh *Executor) run(fence orrery.Fence, cmd *program, u platform.User, c command, out *task.Output, ended func(task.Exit)) (_ task.Task, err error) {
 	var pipes pipes
 	defer pipes.closeChild()
 	defer func() {
@@ -160,7 +159,7 @@ func (sh *Executor) run(fence orrery.Fence, cmd *exec.Cmd, u platform.User, c co
 			pipes.closeParent()
 		}
 	}()
-	if err := pipes.open(cmd, c.payload != nil); err != nil {
+	if cmd.Files, err = pipes.open(c.payload != nil, sh.reaper.null); err != nil {
 		return nil, err
 	}
 	if u.Credential != nil {
@@ -215,11 +214,14 @@ func (sh *Executor) run(fence orrery.Fence, cmd *exec.Cmd, u platform.User, c co
 // start starts the first process of a job in its cgroup. That needs a system call that is
 // missing before Linux 5.7 and blocked by many filters, such as systemd's RestrictNamespaces;
 // in that case, the process is moved there afterwards.
-func (sh *Executor) start(j *job, cmd *exec.Cmd) (err error) {
-	if j.cgroup != nil {
-		inCgroup := cloneCmd(cmd)
-		sh.System.StartInCgroup(inCgroup.SysProcAttr, int(j.cgroup.dir.Fd()))
-		if j.group, err = sh.reaper.start(inCgroup); err == nil {
+func (sh *Executor) start(j *job, cmd *program) (err error) {
+	if dir, ok := j.cgroup.open(); ok {
+		inCgroup := *cmd
+		inCgroup.Sys = new(*cmd.Sys)
+		sh.System.StartInCgroup(inCgroup.Sys, dir)
+		j.group, err = sh.reaper.start(&inCgroup)
+		unix.Close(dir)
+		if err == nil {
 			return nil
 		}
 	}
@@ -289,6 +291,7 @@ func (j *job) cleanUp() (r leftovers) {
 		}
 	}
 	switch {
+	case !j.reaper.hasOthers(j.group) && j.cgroup.removeIfEmpty(): // nothing is left, as after most commands
 	case j.group.signalled.Load(), j.killed.Load():
 		j.Kill()
 	case j.keep:

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,6 +71,8 @@ type journal struct {
 	size          int64
 	rewrittenSize int64 // the size after the last rewrite
 	waiting       []chan error
+	slotsWaiting  int           // results of processes in waiting
+	hurry         chan struct{} // ends the wait for syncInterval
 	syncing       bool
 	synced        time.Time // when the latest sync started
 }
@@ -95,7 +98,7 @@ var checksums = crc32.MakeTable(crc32.Castagnoli)
 // openJournal reads a journal and prepares to rewrite its current records. Reading stops at a
 // torn record: nothing after it was reported to anyone.
 func openJournal(path string, now *supervisorpb.Life) (*journal, error) {
-	j := &journal{path: path, current: now, records: map[orrery.Fence]fenceRecords{}}
+	j := &journal{path: path, current: now, hurry: make(chan struct{}, 1), records: map[orrery.Fence]fenceRecords{}}
 	if err := j.read(); err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
@@ -317,6 +320,11 @@ func (j *journal) recordEnd(h *supervisorpb.Held) error {
 		return err
 	}
 	done := j.syncSoon()
+	if !orrery.IsCall(h.GetRun().GetExecutor()) {
+		if j.slotsWaiting++; j.slotsWaiting == syncBatch {
+			j.hurry <- struct{}{}
+		}
+	}
 	j.mu.Unlock()
 	return <-done
 }
@@ -332,9 +340,13 @@ func (j *journal) syncSoon() <-chan error {
 	return done
 }
 
-// syncInterval is the shortest time between two syncs. Results are less urgent than due times:
+// syncInterval is the usual time between two syncs. Results are less urgent than due times:
 // under load they share syncs, which leaves the disk to the raft log.
 const syncInterval = 20 * time.Millisecond
+
+// syncBatch is how many results of processes are synced without waiting for syncInterval: half of a
+// member's default slots. Each holds its slot until it is reported, so in a burst the cores would idle.
+var syncBatch = 2 * runtime.NumCPU()
 
 // sync syncs while there are waiting callers. Others may add records in the meantime.
 func (j *journal) sync() {
@@ -343,12 +355,19 @@ func (j *journal) sync() {
 	for len(j.waiting) > 0 {
 		if left := syncInterval - time.Since(j.synced); left > 0 {
 			j.mu.Unlock()
-			time.Sleep(left)
+			select {
+			case <-time.After(left):
+			case <-j.hurry:
+			}
 			j.mu.Lock()
+		}
+		select {
+		case <-j.hurry: // for this sync
+		default:
 		}
 		j.synced = time.Now()
 		waiting := j.waiting
-		j.waiting = nil
+		j.waiting, j.slotsWaiting = nil, 0
 		var err error
 		if j.size <= rewriteAt || j.size <= 4*j.rewrittenSize || j.rewrite() != nil { // if the disk is full, keep using the old file
 			file := j.file

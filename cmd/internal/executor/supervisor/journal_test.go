@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -162,5 +164,32 @@ func TestAgentsOfOneBoot(t *testing.T) {
 		if got := RecordAgent(dir, step.start, step.agent); !slices.Equal(got, step.want) {
 			t.Errorf("agent %d, started on %q, knows %d, want %d", step.agent, step.start, got, step.want)
 		}
+	}
+}
+
+// A batch of processes does not wait for the next regular sync. Calls do: they hold hardly any slots.
+func TestBatchIsSyncedAtOnce(t *testing.T) {
+	for executor, want := range map[string]time.Duration{orrery.ExecutorShell: 0, orrery.ExecutorHTTP: 3 * syncInterval} {
+		synctest.Test(t, func(t *testing.T) {
+			j := reopen(t, filepath.Join(t.TempDir(), "journal"))
+			defer j.close()
+			record := func(n int) {
+				var all sync.WaitGroup
+				for fence := range uint64(n) {
+					h := held(fence, nil)
+					h.Run.Executor = executor
+					all.Go(func() { _ = j.recordEnd(h) })
+				}
+				all.Wait()
+			}
+			record(1)
+			began := time.Now()
+			for range 3 {
+				record(syncBatch)
+			}
+			if took := time.Since(began); took != want {
+				t.Errorf("%s: waited %v, want %v", executor, took, want)
+			}
+		})
 	}
 }
