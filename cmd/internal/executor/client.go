@@ -100,7 +100,8 @@ func Kinds(o Options) []string {
 		kinds = append(kinds, orrery.ExecutorDocker)
 	}
 	for _, name := range plugin.Names(o.Plugins, plugin.Executor) {
-		if name != orrery.ExecutorShell && !slices.Contains(kinds, name) { // Dkron includes plugins for some of ours
+		set, ours := orrery.ExecutorOptions(name)
+		if !ours || set.Later || set.Plugin || name == orrery.ExecutorDocker && o.Docker == "" { // Dkron includes plugins for some of ours
 			kinds = append(kinds, name)
 		}
 	}

@@ -27,7 +27,7 @@ func TestContainers(t *testing.T) {
 		"options": testContainerOptions, "failures": testContainerFailures, "login": testRegistryLogin, "slow pull": testSlowPull,
 		"termination": testContainerTermination, "restarts": testContainerSurvives, "ends unwatched": testContainerEndsUnwatched,
 		"limits after a restart": testLimitsSurvive, "secret on standard input": testUnknownSecret, "removed": testContainerRemoved,
-		"engine away": testEngineAway, "start unanswered": testStartUnanswered, "name in use": testNameInUse,
+		"engine away": testEngineAway, "start unanswered": testStartUnanswered, "start lost": testStartLost, "name in use": testNameInUse,
 	})
 }
 
@@ -340,7 +340,7 @@ func testEngineAway(t *testing.T, e *engine) {
 // A second request to start would run a container again that has already ended.
 func testStartUnanswered(t *testing.T, e *engine) {
 	proxy := newProxy(t, e.socket)
-	proxy.cutAt = "/start"
+	proxy.cut("/start", false)
 	d := newDock(t, e, proxy.socket)
 	d.openGate()
 	d.Start(d.order(1, "command", gated("true", "echo done")))
@@ -349,6 +349,17 @@ func testStartUnanswered(t *testing.T, e *engine) {
 	proxy.setAway(false)
 	d.expect(1, "", "done\n")
 	d.expectOneRun()
+}
+
+// The exit code of a container that never ran is 0, which is no success.
+func testStartLost(t *testing.T, e *engine) {
+	proxy := newProxy(t, e.socket)
+	proxy.cut("/start", true)
+	d := newDock(t, e, proxy.socket)
+	d.Start(d.order(1))
+	proxy.waitRetries(t)
+	proxy.setAway(false)
+	d.expect(1, orrery.ReasonRestarted, "was never started")
 }
 
 // After a restore, attempts are numbered again. The earlier container is neither adopted nor removed.

@@ -191,6 +191,7 @@ type proxy struct {
 	mu      sync.Mutex
 	away    bool
 	cutAt   string // it goes away when it has passed on a request with this text, before the answer
+	dropCut bool   // that request is not passed on
 	refused int    // connections, while it was away
 	conns   []net.Conn
 }
@@ -230,14 +231,23 @@ func (p *proxy) serve(client net.Conn, to string) {
 	if away {
 		return
 	}
-	_, _ = engine.Write(first[:n])
 	if cut {
-		_, _ = engine.Read(first)
+		if !p.dropCut {
+			_, _ = engine.Write(first[:n])
+			_, _ = engine.Read(first)
+		}
 		p.setAway(true)
 		return
 	}
+	_, _ = engine.Write(first[:n])
 	go func() { _, _ = io.Copy(engine, client); _ = engine.(*net.UnixConn).CloseWrite() }()
 	_, _ = io.Copy(client, engine)
+}
+
+func (p *proxy) cut(at string, drop bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.cutAt, p.dropCut = at, drop
 }
 
 func (p *proxy) setAway(away bool) {

@@ -58,14 +58,14 @@ func TestPluginsOfferExecutors(t *testing.T) {
 	folder := t.TempDir()
 	for name, mode := range map[string]os.FileMode{
 		"dkron-executor-nats": 0o755, "orrery-executor-nats": 0o755, "orrery-executor-my_own": 0o755, "dkron-executor-shell": 0o755,
-		"dkron-executor-old.bak": 0o755, "dkron-executor-notes": 0o644, "dkron-processor-slack": 0o755, "dkron": 0o755,
+		"dkron-executor-old.bak": 0o755, "dkron-executor-notes": 0o644, "dkron-processor-slack": 0o755, "dkron": 0o755, "dkron-executor-docker": 0o755,
 	} {
 		if err := os.WriteFile(filepath.Join(folder, name), nil, mode); err != nil {
 			t.Fatal(err)
 		}
 	}
 	o := executor.Options{Plugins: []string{filepath.Join(folder, "none"), folder}, DisableShell: true}
-	if got, want := executor.Kinds(o), append(executor.Kinds(executor.Options{DisableShell: true}), "my_own"); !slices.Equal(got, want) {
+	if got, want := executor.Kinds(o), append(executor.Kinds(executor.Options{DisableShell: true}), "docker", "my_own"); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

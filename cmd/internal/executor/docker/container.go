@@ -176,6 +176,16 @@ func (c *container) inspect() (found description, err error) {
 	}
 }
 
+// get opens a resource of the container. It waits for an engine that is away, so errors are refusals.
+func (c *container) get(resource string) (io.ReadCloser, error) {
+	for {
+		if answer, err := c.open(context.Background(), "GET", c.path+resource, nil, nil); err == nil || statusOf(err) != 0 {
+			return answer, err
+		}
+		time.Sleep(retryInterval)
+	}
+}
+
 // retryInterval is how often an engine that is away is tried.
 const retryInterval = 500 * time.Millisecond
 

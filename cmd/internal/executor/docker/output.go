@@ -43,7 +43,7 @@ func (c *container) attach(payload []byte) (io.ReadCloser, error) {
 
 // openLog returns the container's output from its beginning. What is already stored will be skipped.
 func (c *container) openLog(follow bool) (io.ReadCloser, error) {
-	log, err := c.open(context.Background(), "GET", fmt.Sprintf("%s/logs?stdout=true&stderr=true&follow=%t", c.path, follow), nil, nil)
+	log, err := c.get(fmt.Sprintf("/logs?stdout=true&stderr=true&follow=%t", follow))
 	if err == nil {
 		c.out.Rewind()
 	}
@@ -106,17 +106,14 @@ func (c *container) prepareResults() {
 	}
 }
 
-// readResults reads resultsFile from an ended container. It waits for an engine that is away.
+// readResults reads resultsFile from an ended container.
 func (c *container) readResults() (map[string]string, error) {
-	answer, err := c.open(context.Background(), "GET", c.path+"/archive?path="+resultsFile, nil, nil)
+	answer, err := c.get("/archive?path=" + resultsFile)
 	switch {
 	case statusOf(err) == http.StatusNotFound:
 		return nil, nil
-	case statusOf(err) != 0:
-		return c.out.Masks.Results(nil, err)
 	case err != nil:
-		_, _ = c.inspect()
-		return c.readResults()
+		return c.out.Masks.Results(nil, err)
 	}
 	defer answer.Close()
 	archive := tar.NewReader(answer)
