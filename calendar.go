@@ -103,10 +103,12 @@ func (cs *Calendars) sets() map[string]*dateSet {
 // With returns a set in which c is added, or replaces the calendar of its name.
 func (cs *Calendars) With(c Calendar) *Calendars { return MergeCalendars(cs, NewCalendars(c)) }
 
-// Without returns a set that lacks the named calendar.
-func (cs *Calendars) Without(name string) *Calendars {
+// Without returns a set that lacks the named calendars.
+func (cs *Calendars) Without(names ...string) *Calendars {
 	sets := maps.Clone(cs.sets())
-	delete(sets, name)
+	for _, name := range names {
+		delete(sets, name)
+	}
 	return calendarsOf(sets)
 }
 

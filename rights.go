@@ -10,13 +10,14 @@ type Role uint8
 
 const (
 	RoleNone  Role = iota
+	RolePing       // report the runs of jobs elsewhere; only for tokens
 	RoleRead       // see jobs, executions, output, calendars and pauses
 	RoleRun        // run and cancel jobs
 	RoleWrite      // change them, and secrets
 	RoleAdmin      // change roles, receivers and tokens, and see the audit log
 )
 
-var roleNames = []string{"none", "read", "run", "write", "admin"}
+var roleNames = []string{"none", "ping", "read", "run", "write", "admin"}
 
 func (r Role) String() string { return roleNames[min(r, RoleAdmin)] }
 
@@ -54,10 +55,30 @@ func (r Rights) Where(role Role) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(scope string) bool { return r[scope] < role })
 }
 
-// Within returns the rights that remain if the caller is confined to one scope. "" and AllScopes confine nothing.
-func (r Rights) Within(scope string) Rights {
-	if scope == "" || scope == AllScopes {
-		return r
+// Narrow returns the rights without lower roles than the given one, and without other scopes. "" and
+// AllScopes keep all scopes.
+func (r Rights) Narrow(role Role, scope string) Rights {
+	left := maps.Clone(r)
+	if scope != "" && scope != AllScopes {
+		left = Rights{scope: max(r[AllScopes], r[scope])}
 	}
-	return Rights{scope: max(r[AllScopes], r[scope])}
+	maps.DeleteFunc(left, func(_ string, has Role) bool { return has < role })
+	return left
+}
+
+// Home returns the scope of something new that names none: "" if the caller may write in the whole cluster,
+// else the only scope in which it may. For a caller who may write nowhere, reading counts. The error has
+// code Invalid, and lists the scopes if there are several.
+func (r Rights) Home() (string, error) {
+	scopes := r.Where(RoleWrite)
+	if len(scopes) == 0 {
+		scopes = r.Where(RoleRead)
+	}
+	switch {
+	case len(scopes) == 0 || slices.Contains(scopes, AllScopes):
+		return "", nil
+	case len(scopes) > 1:
+		return "", Invalidf("scope: missing: expected %s", orList(scopes))
+	}
+	return scopes[0], nil
 }

@@ -56,8 +56,8 @@ func (s Scope) Problems() []error {
 		}
 	}
 	for _, role := range slices.Sorted(maps.Keys(s.Roles)) {
-		if role == RoleNone || role > RoleAdmin {
-			all = append(all, Invalidf("role %d: expected %s", role, orList(roleNames[1:])))
+		if role < RoleRead || role > RoleAdmin {
+			all = append(all, Invalidf("role %d: expected %s", role, orList(roleNames[RoleRead:])))
 		} else if slices.ContainsFunc(s.Roles[role], func(who string) bool { return who == "" || who != strings.TrimSpace(who) }) {
 			all = append(all, Invalidf(`%s: an entry is empty, or begins or ends with a space: expected groups, email addresses, or "*"`, role))
 		}
@@ -112,6 +112,15 @@ func (s Scope) CheckJob(j Job) error {
 	return nil
 }
 
+// MayUseSecret reports whether the jobs of a scope may use a secret that belongs to another, or to none ("").
+// definition is that of the jobs' scope, or nil if it has none.
+func MayUseSecret(scope string, definition *Scope, secret, owner string) bool {
+	if owner != "" {
+		return owner == scope
+	}
+	return definition == nil || slices.Contains(definition.Secrets, secret)
+}
+
 // Grant is a role that a person has in a scope, and the entry of its Roles that gives it.
 type Grant struct {
 	Scope string
@@ -121,7 +130,7 @@ type Grant struct {
 
 // Grants returns the roles that the scope gives, highest first. Email addresses are in lower case: see [FoldGroup].
 func (s Scope) Grants() (all []Grant) {
-	for role := RoleAdmin; role > RoleNone; role-- {
+	for role := RoleAdmin; role >= RoleRead; role-- {
 		for _, group := range s.Roles[role] {
 			all = append(all, Grant{s.Name, role, FoldGroup(group)})
 		}

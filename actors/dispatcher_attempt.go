@@ -295,7 +295,7 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 	}
 	if names := a.record.GetSecrets(); len(names) > 0 {
 		d.env.Send(Address{Actor: StoreName}, ReadSecrets{
-			ReplyTo: DispatcherName, Ref: uint64(a.fence), Names: names, Admin: a.record.GetAdmin(),
+			ReplyTo: DispatcherName, Ref: uint64(a.fence), Names: names, Admin: a.record.GetAdmin(), Scope: a.record.GetJob().GetMetadata()[orrery.ScopeKey],
 		})
 		return
 	}

@@ -355,6 +355,7 @@ func (d *Dispatcher) grant(m *member, r renewal) {
 		SentNs:           r.sentNs,
 		LostAfterNs:      int64(d.config.LostAfter),
 		HeartbeatEveryNs: int64(d.config.HeartbeatEvery),
+		Scoped:           d.catalog.Scoped(),
 		FenceFloor:       uint64(d.floor(m)),
 		TimeNs:           wire.Nanos(d.clock.now()),
 		ClockSet:         d.clockSet,

@@ -40,6 +40,9 @@ type Drain struct {
 // losing attempts.
 type Drained struct{}
 
+// ScopesChanged is emitted when a lease shows that the first scope was defined, or the last one removed.
+type ScopesChanged struct{ Scoped bool }
+
 // Offer changes the executors that a member offers. From the host. Attempts already assigned
 // are carried out anyway.
 type Offer struct{ Executors []string }
@@ -63,8 +66,9 @@ type ExecutorBoot struct {
 	NoParams  bool             // it behaves like a release without parameters and watches
 	Watcher   bool             // the member has a Watcher
 
-	RunAs string            // the users that it runs jobs as, comma-separated; "": the agent's
-	Tags  map[string]string // until the Roster reports others
+	RunAs  string            // the users that it runs jobs as, comma-separated; "": the agent's
+	Tags   map[string]string // until the Roster reports others
+	Scoped bool              // as in the last ScopesChanged
 }
 
 // overload is how many times its slots an Executor accepts before it refuses. The Dispatcher
@@ -347,6 +351,10 @@ func (x *Executor) granted(m *orrerypb.HeartbeatGranted) {
 	x.updateLease()
 	x.adoptTime(m)
 	x.raiseFloor(orrery.Fence(m.GetFenceFloor()))
+	if m.GetScoped() != x.boot.Scoped {
+		x.boot.Scoped = m.GetScoped()
+		x.env.Emit(ScopesChanged{x.boot.Scoped})
+	}
 	if x.drained > 0 && m.GetSeq() >= x.drained {
 		x.drained = 0
 		x.env.Emit(Drained{})

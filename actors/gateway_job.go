@@ -318,7 +318,7 @@ func (g *Gateway) beginList(r *clientRequest, names []string) {
 	for _, name := range names {
 		ref := g.newRef(r)
 		r.write.list.refs = append(r.write.list.refs, ref)
-		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: ref, Name: name})
+		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: ref, Name: name, Author: r.body.GetAuthor()})
 	}
 }
 

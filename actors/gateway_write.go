@@ -42,7 +42,7 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 	r.write = &pendingWrite{term: g.term}
 	if name, wanted := jobWanted(r.body); wanted {
 		r.write.ref = g.newRef(r)
-		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: r.write.ref, Name: name, UUID: r.body.GetPing().GetUuidHash()})
+		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: r.write.ref, Name: name, UUID: r.body.GetPing().GetUuidHash(), Author: r.body.GetAuthor()})
 		return
 	}
 	if versionWanted(r.body) {

@@ -346,7 +346,8 @@ type ReadSecrets struct {
 	ReplyTo string
 	Ref     uint64
 	Names   []string
-	Admin   bool // for a job written by an admin
+	Admin   bool   // for a job written by an admin
+	Scope   string // of that job
 }
 
 type SecretsRead struct {
@@ -424,7 +425,8 @@ type ReadJob struct {
 	ReplyTo string
 	Ref     uint64
 	Name    string
-	UUID    string // its hash, instead of Name
+	UUID    string           // its hash, instead of Name
+	Author  *orrerypb.Author // a job that it may not read does not exist; nil: all do
 }
 
 type JobRead struct {
@@ -501,7 +503,7 @@ func Kinds() []any {
 		(*orrerypb.ClientRequest)(nil), (*orrerypb.ClientReply)(nil), (*orrerypb.Watches)(nil),
 
 		// Emitted events.
-		(*orrerypb.Event)(nil), Probe(""), StateHash{}, SnapshotRefused{}, Drained{}, AttemptBegun{}, AttemptEnded{}, ScheduleUnreadable{}, PauseUnreadable{},
+		(*orrerypb.Event)(nil), Probe(""), StateHash{}, SnapshotRefused{}, Drained{}, ScopesChanged{}, AttemptBegun{}, AttemptEnded{}, ScheduleUnreadable{}, PauseUnreadable{},
 		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, NotificationDropped{},
 
 		// Handlers of proposals.

@@ -390,7 +390,7 @@ func (n *Notifier) send(notice *notice, now time.Duration) {
 	}
 	if names := wire.ToWebhook(notice.row.GetWebhook()).SecretNames(); len(names) > 0 {
 		n.env.Send(Address{Actor: StoreName}, ReadSecrets{
-			ReplyTo: NotifierName, Ref: notice.row.GetId(), Names: names, Admin: notice.row.GetAdmin(),
+			ReplyTo: NotifierName, Ref: notice.row.GetId(), Names: names, Admin: notice.row.GetAdmin(), Scope: notice.row.GetScope(),
 		})
 		return
 	}

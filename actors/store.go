@@ -144,7 +144,7 @@ func (s *Store) jobViews(commands []*orrerypb.Command, answers []*orrerypb.Answe
 			if jobs == nil {
 				jobs = make([]*orrerypb.JobView, len(commands))
 			}
-			jobs[i] = s.state.View(uid)
+			jobs[i] = s.state.ViewFor(c.GetAuthor(), uid)
 		}
 	}
 	return jobs
@@ -399,7 +399,7 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 	case ReadRetention:
 		return m.ReplyTo, RetentionRead{Ref: m.Ref, Forget: s.state.Retention(m.Now)}
 	case ReadSecrets:
-		return m.ReplyTo, SecretsRead{Ref: m.Ref, Sealed: s.state.Secrets(m.Names, m.Admin)}
+		return m.ReplyTo, SecretsRead{Ref: m.Ref, Sealed: s.state.SecretsIn(m.Scope, m.Names, m.Admin)}
 	case ReadJob:
 		return m.ReplyTo, s.readJob(m)
 	case ReadVersion:
@@ -430,6 +430,9 @@ func (s *Store) readJob(m ReadJob) JobRead {
 		m.Name = s.state.NameOfUUID(m.UUID)
 	}
 	def, state := s.state.InForce(m.Name)
+	if s.state.Hides(m.Author, state.GetScope()) {
+		def, state = nil, nil
+	}
 	read := JobRead{
 		Ref: m.Ref, Definition: def, State: state, Catalog: s.state.Catalog(),
 		Paused: s.state.Paused(), Config: s.state.Config(), Version: s.state.Meta().GetVersion(),

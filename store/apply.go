@@ -162,11 +162,11 @@ func (c *transaction) remember(command *orrerypb.Command, answer *orrerypb.Answe
 	c.meta.Requests++
 }
 
-// names returns the names of the given jobs, sorted.
+// names returns the names of the given jobs as the author may see them, sorted.
 func (c *transaction) names(uids []uint64) []string {
 	var names []string
 	for _, uid := range uids {
-		names = append(names, c.job(uid).Name)
+		names = append(names, c.shownName(c.job(uid).Name))
 	}
 	slices.Sort(names)
 	return names

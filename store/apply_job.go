@@ -27,7 +27,7 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 	if refused := c.checkSecrets(command); refused != nil {
 		return refused
 	}
-	if refused := cmp.Or(c.checkDues(j, command), c.checkUses(j, command.Job), c.checkWatches(command), c.checkUUIDs([]*orrerypb.PutJob{command}, nil)); refused != nil {
+	if refused := cmp.Or(c.checkScope(command), c.checkDues(j, command), c.checkUses(j, command.Job), c.checkWatches(command), c.checkUUIDs([]*orrerypb.PutJob{command}, nil)); refused != nil {
 		return refused
 	}
 	return changedJob(c.write(command))
@@ -354,7 +354,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		if refused := c.checkSecrets(put); refused != nil {
 			return inList(put.Job.GetName(), refused)
 		}
-		if refused := cmp.Or(c.checkDues(j, put), c.checkUses(j, put.Job)); refused != nil {
+		if refused := cmp.Or(c.checkScope(put), c.checkDues(j, put), c.checkUses(j, put.Job)); refused != nil {
 			return inList(put.Job.GetName(), refused)
 		}
 	}
@@ -416,7 +416,7 @@ func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer 
 		if refused := checkParents(listed[name], after); refused != nil {
 			return inList(name, refused)
 		}
-		if refused := checkCycle(name, after); refused != nil {
+		if refused := c.checkCycle(name, after); refused != nil {
 			return refused
 		}
 	}

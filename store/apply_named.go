@@ -44,7 +44,7 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 	case former == nil && len(c.s.catalog.refs(kind)) >= namedKept[kind]:
 		return refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first", kind, name, namedKept[kind])
 	}
-	if refused := c.checkCalendars(command.Named.Pause.GetDays()); refused != nil {
+	if refused := cmp.Or(c.checkCalendars(command.Named.Pause.GetDays(), command.Named.Pause.GetScope()), c.checkContents(command.Named, former.GetNamed())); refused != nil {
 		return refused
 	}
 	// A window that was resumed stays so, unless it is the only one and is edited.
@@ -84,6 +84,9 @@ func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedReco
 		versions = slices.Delete(versions, 0, 1)
 	}
 	c.revise(named, versions)
+	if named.Kind == wire.KindScope {
+		c.renewWatches() // their members and secrets may have changed
+	}
 	c.emit(&orrerypb.Event{Kind: named.Kind + "_put", Name: named.Name, Scope: wire.ScopeOf(named), Version: record.Version})
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
@@ -91,7 +94,11 @@ func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedReco
 // deleteNamed deletes a definition with all its versions, unless jobs or pauses name it.
 func (c *transaction) deleteNamed(record *orrerypb.NamedRecord, reason orrery.Reason) *orrerypb.Answer {
 	named := record.Named
-	if named.Kind != wire.KindPause {
+	if named.Kind == wire.KindScope {
+		if refused := c.checkEmpty(named.Name); refused != nil {
+			return refused
+		}
+	} else if named.Kind != wire.KindPause {
 		view := query{c.s, c.t, c.rights}.namedView(refOf(named.Kind, named.Name))
 		for _, pause := range view.Pauses {
 			view.Jobs = append(view.Jobs, "pause "+pause)
@@ -163,11 +170,14 @@ func (c *transaction) redateNamed(now int64) {
 	}
 }
 
-// checkCalendars rejects days that name a calendar that does not exist.
-func (c *transaction) checkCalendars(days *orrerypb.Days) *orrerypb.Answer {
+// checkCalendars rejects days that name a calendar that does not exist, or belongs to another scope.
+func (c *transaction) checkCalendars(days *orrerypb.Days, scope string) *orrerypb.Answer {
 	for _, name := range calendarsOf(days) {
-		if c.s.catalog.current(refOf(wire.KindCalendar, name)) == nil {
+		switch calendar := c.s.catalog.current(refOf(wire.KindCalendar, name)).GetNamed(); {
+		case !Shows(c.rights, calendar):
 			return refuse(orrery.Invalid, "days: no calendar %q: expected dates, or the name of a calendar that was written before", name)
+		case calendar.Scope != "" && calendar.Scope != scope:
+			return refuse(orrery.Invalid, "days: calendar %q is only for scope %s; without a scope it would be for everyone", name, calendar.Scope)
 		}
 	}
 	return nil
@@ -195,7 +205,7 @@ func (c *transaction) checkDues(j *job, put *orrerypb.PutJob) *orrerypb.Answer {
 	if c.revised && (put.KeepsDue || len(calendarsOf(put.Job.GetDays())) > 0) {
 		return revised()
 	}
-	if refused := c.checkCalendars(put.Job.GetDays()); refused != nil || j == nil {
+	if refused := c.checkCalendars(put.Job.GetDays(), scopeOfJob(put.Job)); refused != nil || j == nil {
 		return refused
 	}
 	if put.KeepsDue && put.NextNs == dueOf(j.JobState) {

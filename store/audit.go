@@ -80,12 +80,19 @@ func (c *transaction) audit(command *orrerypb.Command, answer *orrerypb.Answer) 
 	if command.Author == nil || !answer.Changed || !c.raisedTo(versionAudit) {
 		return
 	}
-	c.addAudit(c.actionOf(command, answer))
+	row := c.actionOf(command, answer)
+	if row == nil {
+		return
+	}
+	if row.Scope = c.scope; command.GetPutJob() != nil || command.GetDeleteJob() != nil { // a list may touch several scopes
+		row.Scope = c.jobs[answer.Uid].Scope
+	}
+	c.addAudit(row)
 }
 
-// addAudit writes a row for the current command, unless it is nil or no client requested the command.
+// addAudit writes a row for the current command, unless no client requested it.
 func (c *transaction) addAudit(row *orrerypb.AuditRecord) {
-	if row == nil || c.author == nil {
+	if c.author == nil {
 		return
 	}
 	c.meta.LastAudit++
@@ -177,6 +184,7 @@ func surplusAudit(t *tx, f *orrerypb.Forget) (key string, ok bool) {
 var (
 	auditAuthor = fieldOf((*orrerypb.AuditRecord)(nil), "author")
 	auditJob    = fieldOf((*orrerypb.AuditRecord)(nil), "job")
+	auditScope  = fieldOf((*orrerypb.AuditRecord)(nil), "scope")
 	authorWho   = fieldOf((*orrerypb.Author)(nil), "who")
 )
 
@@ -206,6 +214,9 @@ func (q query) audit(req *orrerypb.ListAuditRequest, r *orrerypb.Response) (err 
 			decode(row.record, record)
 			r.Audit = append(r.Audit, record)
 		},
+	}
+	if !q.seesAll() {
+		l.keep = append(l.keep, func(row *lazyAudit) bool { return q.sees(row.text(auditScope)) })
 	}
 	if req.Job != "" {
 		l.keep = append(l.keep, func(row *lazyAudit) bool { return row.text(auditJob) == req.Job })

@@ -227,7 +227,7 @@ func (c *transaction) reviewBackfill(id uint64) {
 		part.Ends = nil
 	}
 	c.t.put(backfillKey(id), encode(b))
-	c.emit(&orrerypb.Event{Kind: EventBackfillEnded, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Backfill: id})
+	c.emit(&orrerypb.Event{Kind: EventBackfillEnded, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Scope: c.scopeOf(b.Jobs[0].Uid), Backfill: id})
 }
 
 // stopBackfill calls stop for each open execution of a backfill. None of them starts meanwhile.
@@ -263,7 +263,7 @@ func (c *transaction) cancelBackfill(command *orrerypb.CancelBackfill) *orrerypb
 	if answer.Changed {
 		b.Cancelled = &orrerypb.CancelBackfill{Id: b.Id, Running: command.Running}
 		c.t.put(backfillKey(b.Id), encode(b))
-		c.emit(&orrerypb.Event{Kind: EventBackfillCancelled, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Backfill: b.Id})
+		c.emit(&orrerypb.Event{Kind: EventBackfillCancelled, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Scope: c.scopeOf(b.Jobs[0].Uid), Backfill: b.Id})
 	}
 	c.stopBackfill(b, func(x *execution) {
 		if (command.Running || len(x.Slots) == 0) && !c.s.knobs["cancel-strands-backfill"] {
@@ -286,7 +286,11 @@ func (q query) backfills(req *orrerypb.ListBackfillsRequest, r *orrerypb.Respons
 		}
 		b := new(orrerypb.BackfillRecord)
 		decode(value, b)
-		if req.Job == "" || slices.ContainsFunc(b.Jobs, func(part *orrerypb.BackfillJob) bool { return part.Name == req.Job }) {
+		if !q.seesAll() {
+			b.Jobs = slices.DeleteFunc(b.Jobs, func(part *orrerypb.BackfillJob) bool { return q.hidesJob(part.Uid) })
+			b.Request = &orrerypb.StartBackfillRequest{FromDate: b.Request.GetFromDate(), ToDate: b.Request.GetToDate()}
+		}
+		if req.Job == "" && len(b.Jobs) > 0 || slices.ContainsFunc(b.Jobs, func(part *orrerypb.BackfillJob) bool { return part.Name == req.Job }) {
 			r.Backfills = append(r.Backfills, b)
 		}
 		return true

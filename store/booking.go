@@ -379,7 +379,7 @@ func (s *State) Booked(now time.Time, limit int) (jobs []BookedJob, next time.Ti
 
 // bookings lists the waiting or the done bookings of a job by time, or returns one by its key.
 func (q query) bookings(req *orrerypb.ListBookingsRequest, r *orrerypb.Response) error {
-	uid, ok := lookupName(q.t, req.Job)
+	uid, ok := q.lookup(req.Job)
 	if !ok {
 		return noJob(req.Job)
 	}

@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -249,7 +248,7 @@ func (c *transaction) checkNeeds(definition *orrerypb.Job) *orrerypb.Answer {
 	if refused := checkParents(definition, after); refused != nil {
 		return refused
 	}
-	if refused := checkCycle(definition.Name, after); refused != nil {
+	if refused := c.checkCycle(definition.Name, after); refused != nil {
 		return refused
 	}
 	return c.checkRoots([]string{definition.Name}, after)
@@ -282,13 +281,13 @@ func checkParents(job *orrerypb.Job, after afterWrite) *orrerypb.Answer {
 	return nil
 }
 
-func checkCycle(name string, after afterWrite) *orrerypb.Answer {
+func (c *transaction) checkCycle(name string, after afterWrite) *orrerypb.Answer {
 	if cycle := orrery.FindCycle(name, after.needs); cycle != nil {
-		return refuse(orrery.Invalid, "the needs of %q lead back to it: %s", name, strings.Join(cycle, " needs "))
+		return refuse(orrery.Invalid, "the needs of %q lead back to it: %s", name, c.joinShown(cycle, " needs "))
 	}
 	both := func(name string) []string { return append(after.needs(name), needed(after(name).GetWaitFor())...) }
 	if cycle := orrery.FindCycle(name, both); cycle != nil {
-		return refuse(orrery.Invalid, "job %q would wait for itself: %s", name, strings.Join(cycle, " after "))
+		return refuse(orrery.Invalid, "job %q would wait for itself: %s", name, c.joinShown(cycle, " after "))
 	}
 	return nil
 }
@@ -303,7 +302,7 @@ func (c *transaction) checkRoots(names []string, after afterWrite) *orrerypb.Ans
 		}
 		seen[name] = true
 		if parents := after.needs(name); len(parents) > 1 && !orrery.HaveCommonRoot(parents, after.needs) {
-			return refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", name, strings.Join(parents, ", "))
+			return refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", c.shownName(name), c.joinShown(parents, ", "))
 		}
 		for _, uid := range dependentIDs(c.t, name) {
 			names = append(names, c.job(uid).Name)
@@ -339,14 +338,14 @@ func (q query) chain(req *orrerypb.ChainRequest, r *orrerypb.Response) error {
 	if req.Limit == 0 || req.Limit > maxLinked {
 		return orrery.Invalidf("chain: limit %d, want 1 to %d", req.Limit, maxLinked)
 	}
-	uid, ok := lookupName(q.t, req.Name)
+	uid, ok := q.lookup(req.Name)
 	if !ok {
 		return noJob(req.Name)
 	}
 	all, known := []uint64{uid}, map[uint64]bool{uid: true}
 	add := func(uid uint64) {
 		switch {
-		case known[uid]:
+		case known[uid], q.hidesJob(uid):
 		case uint64(len(all)) == req.Limit:
 			r.Cut = true
 		default:

@@ -21,6 +21,9 @@ type jobIndex struct {
 	strayPinged   btree.Set[uint64] // a run elsewhere was reported while members ran the job
 	known         map[uint64]*known // filled by searches; missing ones are looked up
 	streaks       streaks
+
+	scopes  map[uint64]string // of the jobs that have one and are not deleted
+	inScope map[string]int    // their number
 }
 
 // update updates the index after a job was written.
@@ -34,6 +37,25 @@ func (f *jobIndex) update(j *orrerypb.JobState) {
 	}
 	if j.Deleted {
 		delete(f.known, j.Uid)
+	}
+	f.setScope(j.Uid, either(j.Deleted, "", j.Scope))
+}
+
+func (f *jobIndex) setScope(uid uint64, scope string) {
+	former := f.scopes[uid]
+	if former == scope {
+		return
+	}
+	if f.scopes == nil {
+		f.scopes, f.inScope = map[uint64]string{}, map[string]int{}
+	}
+	delete(f.scopes, uid)
+	if f.inScope[former]--; f.inScope[former] <= 0 {
+		delete(f.inScope, former)
+	}
+	if scope != "" {
+		f.scopes[uid] = scope
+		f.inScope[scope]++
 	}
 }
 
@@ -106,40 +128,43 @@ type ends struct {
 }
 
 type end struct {
-	at      int64
+	at int64
+	endKind
+	n uint64
+}
+
+type endKind struct {
+	scope   string
 	outcome orrery.Outcome
-	n       uint64
 }
 
 type endCount struct {
 	start int64 // in minutes since 1970
-	by    [orrery.OutcomeSkipped + 1]uint64
+	by    map[endKind]uint64
 }
 
-// add adds ends, which count once their entry is applied.
-func (e *ends) add(at int64, outcome orrery.Outcome, n uint64) {
-	e.fresh = append(e.fresh, end{at, outcome, n})
-}
+// add adds an end, which counts once its entry is applied.
+func (e *ends) add(at int64, kind endKind) { e.fresh = append(e.fresh, end{at, kind, 1}) }
 
 // settle counts the ends of an entry that was applied.
 func (e *ends) settle() {
 	for _, one := range e.fresh {
-		e.count(one.at, one.outcome, one.n)
+		e.count(one)
 	}
 	e.fresh = e.fresh[:0]
 }
 
-func (e *ends) count(at int64, outcome orrery.Outcome, n uint64) {
-	start := at / minute
-	if start < 0 || int(outcome) >= len(endCount{}.by) {
+func (e *ends) count(one end) {
+	start := one.at / minute
+	if start < 0 || one.outcome > orrery.OutcomeSkipped {
 		return
 	}
 	c := &e.minutes[start%int64(len(e.minutes))]
-	if c.start < start {
-		*c = endCount{start: start}
+	if c.start < start || c.by == nil {
+		*c = endCount{start, map[endKind]uint64{}}
 	}
 	if c.start == start {
-		c.by[outcome] += n
+		c.by[one.endKind] += one.n
 	}
 }
 
@@ -147,17 +172,17 @@ func (e *ends) count(at int64, outcome orrery.Outcome, n uint64) {
 func (e *ends) recall(execution string, last int64) {
 	outcome, closed := orrery.Outcome(peekNumber(execution, executionOutcome)), int64(peekNumber(execution, executionClosed))
 	if outcome != orrery.OutcomeNone && closed > last-(endMinutes+1)*minute {
-		e.count(closed, outcome, max(1, peekNumber(execution, executionSkips)))
+		e.count(end{closed, endKind{strings.Clone(peekBytes(execution, executionScope)), outcome}, max(1, peekNumber(execution, executionSkips))})
 	}
 }
 
-// before counts how executions ended in the last hour, including the current minute.
-func (e *ends) before(now int64) (by []uint64, cut bool) {
-	by = make([]uint64, len(endCount{}.by))
+// before counts how the executions of some scopes ended in the last hour, including the current minute.
+func (e *ends) before(now int64, includes func(scope string) bool) (by []uint64, cut bool) {
+	by = make([]uint64, orrery.OutcomeSkipped+1)
 	for _, c := range e.minutes {
-		if e.counts(now/minute - c.start) {
-			for outcome, n := range c.by {
-				by[outcome] += n
+		for kind, n := range c.by {
+			if e.counts(now/minute-c.start) && includes(kind.scope) {
+				by[kind.outcome] += n
 			}
 		}
 	}
@@ -166,11 +191,13 @@ func (e *ends) before(now int64) (by []uint64, cut bool) {
 
 // failuresBefore counts the executions that failed or were lost in each minute of the last hour,
 // the current one first. Stamps that are slightly in the future count for the current minute.
-func (e *ends) failuresBefore(now int64) []uint64 {
+func (e *ends) failuresBefore(now int64, includes func(scope string) bool) []uint64 {
 	by := make([]uint64, endMinutes)
 	for _, c := range e.minutes {
-		if age := now/minute - c.start; e.counts(age) {
-			by[max(age, 0)] += c.by[orrery.OutcomeFailed] + c.by[orrery.OutcomeLost]
+		for kind, n := range c.by {
+			if age := now/minute - c.start; e.counts(age) && isFailure(uint32(kind.outcome)) && includes(kind.scope) {
+				by[max(age, 0)] += n
+			}
 		}
 	}
 	return by

@@ -4,6 +4,8 @@ import (
 	"math"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -106,17 +108,22 @@ func (c *transaction) checkFinish(command *orrerypb.CheckFinish) *orrerypb.Answe
 
 // reportLate notifies the job's receivers that its promise cannot hold.
 func (c *transaction) reportLate(j *job, late *orrerypb.Forecast) {
+	if c.s.catalog.Scope(j.Scope) != nil { // the report goes to its team
+		c.flush() // updates the index of scopes
+		late = proto.CloneOf(late)
+		query{c.s, c.t, orrery.Rights{j.Scope: orrery.RoleRead}}.maskForecast(late)
+	}
 	j.Late = late
 	c.addTrouble(j, orrery.NewsLate)
 	c.emitJob(j, &orrerypb.Event{Kind: EventLate, Date: late.Date, DueNs: late.ByNs, NextNs: late.ExpectedNs, Reason: late.Path[0]})
 	own, members := j.def.Job.Notify.Receivers(c.notifies(j.Scope), orrery.Occasion{News: orrery.NewsLate})
 	if own {
 		c.putNotice(&orrerypb.Notification{
-			Kind: NotificationLate, Job: j.Name, Uid: j.Uid, Forecast: late, Webhook: j.def.Record.Job.Notify.After, Admin: j.def.Record.Admin,
+			Kind: NotificationLate, Job: j.Name, Uid: j.Uid, Scope: j.Scope, Forecast: late, Webhook: j.def.Record.Job.Notify.After, Admin: j.def.Record.Admin,
 		})
 	}
 	if members != orrery.AudienceNone {
-		c.putNotice(&orrerypb.Notification{Kind: NotificationLate, Job: j.Name, Uid: j.Uid, Forecast: late, Audience: uint32(members)})
+		c.putNotice(&orrerypb.Notification{Kind: NotificationLate, Job: j.Name, Uid: j.Uid, Scope: j.Scope, Forecast: late, Audience: uint32(members)})
 	}
 }
 
@@ -286,7 +293,7 @@ func (q query) progress(def *Definition, j *orrerypb.JobState, due time.Time, da
 // forecasts lists the promises that depend on a job. One that was reported as late is shown until
 // the next is due.
 func (q query) forecasts(req *orrerypb.ForecastRequest, r *orrerypb.Response) error {
-	uid, ok := lookupName(q.t, req.Name)
+	uid, ok := q.lookup(req.Name)
 	if !ok {
 		return noJob(req.Name)
 	}
@@ -296,7 +303,7 @@ func (q query) forecasts(req *orrerypb.ForecastRequest, r *orrerypb.Response) er
 	now := wire.Time(req.NowNs)
 	for _, uid := range descendants(q.t, uid, edgeAny, func(uid uint64) string { return loadJob(q.t, uid).Name }) {
 		j := loadJob(q.t, uid)
-		if j.Finish == nil {
+		if j.Finish == nil || q.hidesJob(uid) {
 			continue
 		}
 		if r.Cut = len(r.Forecasts) == maxForecasts; r.Cut {
@@ -309,6 +316,7 @@ func (q query) forecasts(req *orrerypb.ForecastRequest, r *orrerypb.Response) er
 		}
 		if p.DueNs != 0 {
 			_, forecast := q.forecast(def, p.DueNs, p.Date, now)
+			q.maskForecast(forecast)
 			r.Forecasts = append(r.Forecasts, forecast)
 		}
 	}

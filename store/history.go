@@ -78,7 +78,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	end := c.endOf(j, x)
 	c.count(j, x)
 	c.countDay(outcome)
-	c.s.ends.add(c.at, outcome, 1)
+	c.s.ends.add(c.at, endKind{x.Scope, outcome})
 	c.emitClosed(x)
 	c.countInBackfill(j, x)
 	if x.SkippedToNs == 0 { // a gap of due times is not an end

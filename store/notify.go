@@ -70,7 +70,7 @@ func (c *transaction) notifyEnd(x *execution, end orrery.Occasion) {
 // queueNotice adds a row with everything needed to send it. Its webhook is that of the version
 // that the execution fired under, or nil for the members' own.
 func (c *transaction) queueNotice(x *execution, n *orrerypb.Notification) {
-	n.Job, n.Uid, n.Execution, n.Outcome = x.JobName, x.Uid, x.Id, x.Outcome
+	n.Job, n.Uid, n.Execution, n.Outcome, n.Scope = x.JobName, x.Uid, x.Id, x.Outcome, x.Scope
 	if c.raisedTo(versionNoticeRecord) {
 		n.Record = c.summaryOf(x)
 		n.Admin = n.Webhook != nil && x.def.Record.Admin

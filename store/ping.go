@@ -250,7 +250,7 @@ const maxBothSides = 100
 // onBothSides returns the names of jobs that members run and that were still pinged recently.
 func (q query) onBothSides(now int64) (names []string) {
 	q.s.jobIndex.strayPinged.Scan(func(uid uint64) bool {
-		if j := loadJob(q.t, uid); now-j.StrayPingNs < bothSidesFor && !j.Disabled && !q.s.definition(q.t, uid, j.Version).Job.Elsewhere() {
+		if j := loadJob(q.t, uid); now-j.StrayPingNs < bothSidesFor && !j.Disabled && !q.hidesJob(uid) && !q.s.definition(q.t, uid, j.Version).Job.Elsewhere() {
 			names = append(names, j.Name)
 		}
 		return len(names) < maxBothSides

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -23,6 +24,9 @@ type query struct {
 // what is accepted, for invalid requests. Records in the response are shared and must not be
 // modified.
 //
+// What the request's author may not read does not exist, or is only named by its scope. The code is
+// forbidden if the author is no longer known.
+//
 // Total is the length of a list before paging. Index is that of the last applied entry, in
 // every response; status also returns both pauses, the settings and the version.
 func (s *State) Answer(req *orrerypb.Request) *orrerypb.Response {
@@ -31,7 +35,7 @@ func (s *State) Answer(req *orrerypb.Request) *orrerypb.Response {
 	s.kv.view(func(t *tx) {
 		var rights orrery.Rights
 		if rights, err = s.rightsOf(t, req.GetAuthor(), 0); err == nil {
-			err = query{s, t, rights.Within(req.GetScope())}.answer(req, r)
+			err = query{s, t, rights.Narrow(orrery.Role(min(req.GetRole(), math.MaxUint8)), req.GetScope())}.answer(req, r)
 		}
 	})
 	if err != nil {
@@ -117,22 +121,30 @@ func (q query) recall(request string, r *orrerypb.Response) error {
 // maxReadyExamined is how many of the executions that wait for members are examined, oldest first.
 const maxReadyExamined = 1000
 
-// count returns totals at a constant cost.
+// count returns totals: at a constant cost for the whole cluster, else at that of the open executions.
 func (q query) count(req *orrerypb.CountRequest) *orrerypb.Count {
-	count := func(space string) uint64 { return uint64(q.s.kv.count(space)) }
 	c := &orrerypb.Count{
-		Jobs: count(nameSpace), Disabled: uint64(q.s.jobIndex.disabled.Len()),
-		Running: count(assignedSpace), Held: count(queueSpace), Ready: count(readySpace) + count(linedSpace), Bookings: count(bookingSpace),
+		Jobs: uint64(q.countJobs()), Disabled: uint64(q.s.jobIndex.disabled.Len()), Bookings: uint64(q.s.kv.count(bookingSpace)),
+		Awaiting: q.s.meta.Awaiting, Backfills: q.s.meta.BackfillsWaiting,
 	}
+	count := func(space string) uint64 { return uint64(q.s.kv.count(space)) }
+	if !q.seesAll() {
+		count = func(space string) uint64 { return q.countExecutions(space, "") }
+		c.Disabled, c.Bookings = uint64(len(slices.DeleteFunc(q.s.jobIndex.disabled.Keys(), q.hidesJob))), 0
+		c.Awaiting, c.Backfills = q.countExecutions(queueSpace, "/"+laneAwaiting+"/"), q.countExecutions(queueSpace, "/"+laneBackfill+"/")
+	}
+	c.Running, c.Held, c.Ready = count(assignedSpace), count(queueSpace), count(readySpace)+count(linedSpace)
 	c.Retrying = count(openSpace) - c.Running - c.Held - c.Ready - count(expectedSpace)
 	c.BothSides = q.onBothSides(req.NowNs)
-	c.Awaiting, c.Backfills = q.s.meta.Awaiting, q.s.meta.BackfillsWaiting
 	c.Held -= c.Awaiting + c.Backfills
-	c.Ends, c.Cut = q.s.ends.before(req.NowNs)
-	c.Failures = q.s.ends.failuresBefore(req.NowNs)
+	c.Ends, c.Cut = q.s.ends.before(req.NowNs, q.sees)
+	c.Failures = q.s.ends.failuresBefore(req.NowNs, q.sees)
 	examined, at := 0, map[string]*orrerypb.ReadyJob{}
 	q.t.scan(readySpace, "", func(key, _ string) bool {
 		x := &lazyExecution{q: q, id: uint64(Turn(lastNumber(key)).Execution())}
+		if !x.visible() {
+			return true
+		}
 		name := peekBytes(x.stored(), executionJob)
 		if at[name] == nil {
 			at[name] = &orrerypb.ReadyJob{Name: name}
@@ -149,6 +161,8 @@ func (q query) count(req *orrerypb.CountRequest) *orrerypb.Count {
 func (q query) stats(req *orrerypb.StatsRequest, r *orrerypb.Response) error {
 	limit := int(req.Days)
 	switch {
+	case !q.seesAll():
+		return q.rights.Check(orrery.RoleRead, orrery.AllScopes)
 	case req.Days > daysKept:
 		return orrery.Invalidf("stats: %d days, want at most %d, or 0 for all that are kept", req.Days, daysKept)
 	case limit == 0:

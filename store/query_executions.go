@@ -45,10 +45,14 @@ func (x *lazyExecution) decoded() *orrerypb.ExecutionRecord {
 	return record
 }
 
+func noExecution(id uint64) error {
+	return orrery.Errorf(orrery.NotFound, "no execution %d; it never existed or is no longer kept", id)
+}
+
 func (q query) execution(id uint64, r *orrerypb.Response) error {
 	x := loadExecution(q.t, id)
-	if x == nil {
-		return orrery.Errorf(orrery.NotFound, "no execution %d; it never existed or is no longer kept", id)
+	if x == nil || !q.sees(x.Scope) {
+		return noExecution(id)
 	}
 	r.Executions, r.Values = []*orrerypb.ExecutionRecord{x}, shownValues(q.s.definition(q.t, x.Uid, x.JobVersion), x)
 	return nil
@@ -64,7 +68,7 @@ func (q query) executions(req *orrerypb.ListExecutionsRequest, r *orrerypb.Respo
 	if err != nil {
 		return err
 	}
-	keep, err := executionConditions(req)
+	keep, err := q.executionConditions(req)
 	if err != nil {
 		return err
 	}
@@ -109,7 +113,7 @@ func (q query) idsOf(req *orrerypb.ListExecutionsRequest) (ids []uint64, err err
 	if req.Job == "" {
 		ids = allIDs(q.t, openSpace)
 	} else {
-		uid, ok := lookupName(q.t, req.Job)
+		uid, ok := q.lookup(req.Job)
 		if !ok {
 			return nil, noJob(req.Job)
 		}
@@ -164,12 +168,15 @@ var executionOrders = []named[func(x *lazyExecution) sortKey]{
 	{"attempt", func(x *lazyExecution) sortKey { return sortKey{number: x.attempts()} }},
 }
 
-func executionConditions(req *orrerypb.ListExecutionsRequest) (keep []func(*lazyExecution) bool, err error) {
+func (q query) executionConditions(req *orrerypb.ListExecutionsRequest) (keep []func(*lazyExecution) bool, err error) {
 	if req.Outcome > uint32(orrery.OutcomeSkipped) {
 		return nil, orrery.Invalidf("list: outcome %d, want 0 for any, or up to %d", req.Outcome, orrery.OutcomeSkipped)
 	}
 	if req.ToNs != 0 && req.FromNs > req.ToNs {
 		return nil, orrery.Invalidf("list: from %d is after to %d", req.FromNs, req.ToNs)
+	}
+	if !q.seesAll() {
+		keep = append(keep, (*lazyExecution).visible)
 	}
 	if req.Outcome != 0 {
 		keep = append(keep, func(x *lazyExecution) bool {
@@ -199,7 +206,7 @@ const (
 
 // recent lists executions backwards from the newest, or from the one in the request.
 func (q query) recent(req *orrerypb.ListExecutionsRequest, r *orrerypb.Response) error {
-	keep, err := executionConditions(req)
+	keep, err := q.executionConditions(req)
 	if err != nil {
 		return err
 	}
@@ -295,7 +302,7 @@ func (q query) runs(req *orrerypb.ListRunsRequest, r *orrerypb.Response) error {
 	}
 	for _, uid := range req.Uids {
 		j := &lazyJob{q: q, uid: uid}
-		if j.stored() != "" {
+		if j.stored() != "" && !q.hidesJob(uid) {
 			r.Runs = append(r.Runs, j.runs(int(req.Latest)))
 		}
 	}
@@ -308,12 +315,14 @@ func (j *lazyJob) runs(latest int) *orrerypb.JobRuns {
 	if j.number(stateOpen) > 0 {
 		for _, id := range openIDs(j.q.t, j.uid) {
 			x := &lazyExecution{q: j.q, id: id}
-			if x.attempts() == 0 {
+			switch {
+			case !x.visible():
+			case x.attempts() == 0:
 				all.Waiting++
-				continue
+			default:
+				all.Running++
+				all.Runs = append(all.Runs, x.run())
 			}
-			all.Running++
-			all.Runs = append(all.Runs, x.run())
 		}
 	}
 	past := 0
@@ -321,7 +330,7 @@ func (j *lazyJob) runs(latest int) *orrerypb.JobRuns {
 		if past == latest {
 			return false
 		}
-		if x := (&lazyExecution{q: j.q, id: lastNumber(key)}); !x.skipped() { // before version 3, skips are here too
+		if x := (&lazyExecution{q: j.q, id: lastNumber(key)}); !x.skipped() && x.visible() { // before version 3, skips are here too
 			all.Runs = append(all.Runs, x.run())
 			past++
 		}

@@ -94,15 +94,14 @@ func (j *lazyJob) view() *orrerypb.JobView {
 		return v
 	}
 	for _, uid := range dependentIDs(j.q.t, v.State.Name) {
-		dependent := lazyJob{q: j.q, uid: uid}
-		v.Dependents = append(v.Dependents, dependent.name())
+		v.Dependents = append(v.Dependents, (&lazyJob{q: j.q, uid: uid}).shownName())
 	}
 	slices.Sort(v.Dependents)
 	return v
 }
 
 func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
-	uid, ok := lookupName(q.t, req.GetName())
+	uid, ok := q.lookup(req.GetName())
 	if !ok {
 		return noJob(req.GetName())
 	}
@@ -110,7 +109,9 @@ func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
 	view := seen.view()
 	if oldest := view.State.Oldest; req.GetFormer() && oldest != 0 {
 		for version := view.State.Version - 1; version >= oldest; version-- {
-			view.Former = append(view.Former, loadDefinition(q.t, uid, version))
+			if record := loadDefinition(q.t, uid, version); q.sees(scopeOfJob(record.GetJob())) {
+				view.Former = append(view.Former, record)
+			}
 		}
 	}
 	r.Jobs = []*orrerypb.JobView{view}
@@ -119,10 +120,14 @@ func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
 
 // View returns a job as clients see it, or nil if it does not exist. The record is shared and
 // must not be modified.
-func (s *State) View(uid uint64) (view *orrerypb.JobView) {
+func (s *State) View(uid uint64) *orrerypb.JobView { return s.ViewFor(nil, uid) }
+
+// ViewFor is like View, for one client.
+func (s *State) ViewFor(author *orrerypb.Author, uid uint64) (view *orrerypb.JobView) {
 	s.kv.view(func(t *tx) {
-		seen := lazyJob{q: query{s, t, everything}, uid: uid}
-		if seen.stored() != "" && seen.number(stateDeleted) == 0 {
+		rights, _ := s.rightsOf(t, author, 0)
+		seen := lazyJob{q: query{s, t, rights}, uid: uid}
+		if seen.stored() != "" && seen.number(stateDeleted) == 0 && !seen.q.hidesJob(uid) {
 			view = seen.view()
 		}
 	})
@@ -151,7 +156,7 @@ func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
 		}
 	case key != nil:
 		each = q.jobsByUID
-		if next := q.nextJobs(req); next != nil && len(keep) == 0 {
+		if next := q.nextJobs(req); next != nil && len(keep) == 0 && q.seesAll() {
 			each, partial = q.jobsOf(next), true
 		}
 	}
@@ -163,7 +168,7 @@ func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
 		view = (*lazyJob).brief
 	}
 	l := list[*lazyJob]{
-		each: each, total: q.s.kv.count(nameSpace), partial: partial, keep: keep, key: key,
+		each: q.visibleJobs(each), total: q.countJobs(), partial: partial, keep: keep, key: key,
 		show:       func(j *lazyJob) { r.Jobs = append(r.Jobs, view(j)) },
 		descending: req.Descending, page: page{req.Start, req.Limit},
 	}

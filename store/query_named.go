@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -18,12 +19,13 @@ const (
 // named lists named definitions by kind and name.
 func (q query) named(req *orrerypb.ListNamedRequest, r *orrerypb.Response) error {
 	catalog := q.s.catalog
-	refs := catalog.refs(req.Kind)
+	hides := func(ref string) bool { return !Shows(q.rights, catalog.current(ref).GetNamed()) }
+	refs := slices.DeleteFunc(catalog.refs(req.Kind), hides)
 	switch _, known := namedKept[req.Kind]; {
 	case !known && (req.Kind != "" || req.Name != ""):
 		return orrery.Invalidf("list: unknown kind %q, want calendar, pause, resource or scope", req.Kind)
 	case req.Name != "":
-		if refs = []string{refOf(req.Kind, req.Name)}; catalog.current(refs[0]) == nil {
+		if refs = []string{refOf(req.Kind, req.Name)}; hides(refs[0]) {
 			return orrery.Errorf(orrery.NotFound, "no %s %q", req.Kind, req.Name)
 		}
 	}
@@ -35,7 +37,9 @@ func (q query) named(req *orrerypb.ListNamedRequest, r *orrerypb.Response) error
 		}
 		view, versions := q.namedView(ref), catalog.versions[ref]
 		for i := len(versions) - 2; req.Former && i >= 0; i-- {
-			view.Former = append(view.Former, versions[i].NamedRecord)
+			if Shows(q.rights, versions[i].Named) {
+				view.Former = append(view.Former, versions[i].NamedRecord)
+			}
 		}
 		r.Named, bytes, jobs = append(r.Named, view), bytes+proto.Size(view), jobs+len(view.Jobs)
 	}
@@ -44,9 +48,12 @@ func (q query) named(req *orrerypb.ListNamedRequest, r *orrerypb.Response) error
 
 // namedView returns the current version of a definition that exists, with its users.
 func (q query) namedView(ref string) *orrerypb.NamedView {
-	view := &orrerypb.NamedView{Record: q.s.catalog.current(ref), Uses: countUsers(q.t, ref), Pauses: q.s.catalog.pausesUsing[ref]}
+	view := &orrerypb.NamedView{Record: q.s.catalog.current(ref), Uses: countUsers(q.t, ref)}
+	for _, pause := range q.s.catalog.pausesUsing[ref] {
+		view.Pauses = append(view.Pauses, either(Shows(q.rights, q.s.catalog.current(refOf(wire.KindPause, pause)).Named), pause, "of another scope"))
+	}
 	for _, uid := range usersAfter(q.t, ref, 0, jobsShown) {
-		view.Jobs = append(view.Jobs, (&lazyJob{q: q, uid: uid}).name())
+		view.Jobs = append(view.Jobs, (&lazyJob{q: q, uid: uid}).shownName())
 	}
 	return view
 }

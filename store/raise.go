@@ -33,7 +33,7 @@ type Raised struct {
 	Pauses Pauses
 
 	// Work is what has already run in the replaced state, which does not run again, and its named
-	// pauses, which are kept.
+	// pauses, scopes and tokens, which are kept.
 	Work Work
 
 	// SkipMissed also drops work that may have run elsewhere: all due times up to Floor, and the
@@ -48,6 +48,7 @@ type Pauses struct{ Schedule, Writes bool }
 type Restoration struct {
 	Pauses Pauses   // afterwards
 	Missed []Missed // by job name
+	Tokens []string // of the backup that are valid again, as scope/name; only if the cluster was empty
 }
 
 // Replaced is what [Raise] needs to know about the state that a backup replaces.
@@ -125,8 +126,9 @@ func (s *State) Adapt(as Raised) Restoration {
 	m.WritesPaused = m.WritesPaused || as.Pauses.Writes
 	s.meta, s.index, s.term = m, as.Index, as.Term
 	s.keepAudit(as.Audit)
+	tokens := s.keepAccess(as)
 	missed := s.settleMissed(as)
-	return Restoration{Pauses: pausesOf(s.meta), Missed: missed}
+	return Restoration{Pauses: pausesOf(s.meta), Missed: missed, Tokens: tokens}
 }
 
 // keepAudit merges the audit log of another state. Rows that both have are kept once; a row
@@ -172,7 +174,9 @@ type Work struct {
 	lastRun    map[string]int64     // by job name: the latest due time that has an execution
 	starts     map[string]string    // the records of machine starts, by key
 	bookings   map[[2]string]string // see startedBookings
-	catalog    *Catalog             // for its pauses
+	catalog    *Catalog             // for its pauses and scopes
+	tokens     []*orrerypb.TokenRecord
+	lastToken  uint64
 }
 
 // progress identifies an execution across states, and how far it has come.
@@ -207,6 +211,7 @@ func (s *State) work() Work {
 			return true
 		})
 		w.bookings = startedBookings(t)
+		w.tokens, w.lastToken = findTokens(t, func(string) bool { return true }), s.meta.LastToken
 		t.scan(bootSpace, "", func(key, value string) bool {
 			w.starts[key] = value
 			return true
@@ -284,20 +289,21 @@ func (c settling) keepPauses() {
 		c.meta.Paused = c.meta.Paused || replaced.JobPauses(c.as.Floor, c.as.Floor) != nil
 		return
 	}
-	keep := func(ref string) {
-		record, former := replaced.current(ref), c.s.catalog.current(ref)
-		if !protobuf.Equal(record.Named, former.GetNamed()) {
-			c.author, c.meta.LastAtNs = record.Author, max(c.meta.LastAtNs, c.at)
-			c.putNamed(record.Named, former)
-		}
-	}
 	for _, ref := range replaced.refs(wire.KindPause) {
 		for _, name := range calendarsOf(replaced.current(ref).Named.Pause.GetDays()) {
 			if calendar := refOf(wire.KindCalendar, name); c.s.catalog.current(calendar) == nil {
-				keep(calendar)
+				c.restoreNamed(replaced.current(calendar))
 			}
 		}
-		keep(ref)
+		c.restoreNamed(replaced.current(ref))
+	}
+}
+
+// restoreNamed writes a definition of another state, unless this one has it.
+func (c *transaction) restoreNamed(record *orrerypb.NamedRecord) {
+	if former := c.s.catalog.current(refOf(record.Named.Kind, record.Named.Name)); !protobuf.Equal(record.Named, former.GetNamed()) {
+		c.author, c.meta.LastAtNs = record.Author, max(c.meta.LastAtNs, c.at)
+		c.putNamed(record.Named, former)
 	}
 }
 

@@ -397,6 +397,7 @@ var (
 	stateLastOutcome = fieldOf((*orrerypb.JobState)(nil), "last_outcome")
 	stateLastSkip    = fieldOf((*orrerypb.JobState)(nil), "last_skip_ns")
 	stateOpen        = fieldOf((*orrerypb.JobState)(nil), "open")
+	stateScope       = fieldOf((*orrerypb.JobState)(nil), "scope")
 	statePartly      = fieldOf((*orrerypb.JobState)(nil), "partly")
 
 	treeOpen = fieldOf((*orrerypb.TreeRecord)(nil), "open")
@@ -422,6 +423,7 @@ var (
 	executionCause   = fieldOf((*orrerypb.ExecutionRecord)(nil), "cause")
 	executionReason  = fieldOf((*orrerypb.ExecutionRecord)(nil), "reason")
 	executionSkips   = fieldOf((*orrerypb.ExecutionRecord)(nil), "skips")
+	executionScope   = fieldOf((*orrerypb.ExecutionRecord)(nil), "scope")
 	slotN            = fieldOf((*orrerypb.SlotRecord)(nil), "n")
 	slotAttempts     = fieldOf((*orrerypb.SlotRecord)(nil), "attempts")
 	attemptMember    = fieldOf((*orrerypb.AttemptRecord)(nil), "member")

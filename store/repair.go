@@ -63,7 +63,7 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 	}
 	after := c.descendants(c.job(x.Uid), edgeNeeds)[1:]
 	for _, id := range tree.Broken {
-		if old := c.execution(id); slices.Contains(after, old.Uid) {
+		if old := c.execution(id); slices.Contains(after, old.Uid) && c.rights.May(orrery.RoleRun, old.Scope) && c.rights.May(orrery.RoleRun, c.scopeOf(old.Uid)) {
 			broken = append(broken, old)
 		}
 	}

@@ -102,6 +102,9 @@ func (q query) resourceUse(req *orrerypb.ResourceUseRequest, r *orrerypb.Respons
 
 func (q query) resourceUser(key, amount string) *orrerypb.ResourceUser {
 	x := loadExecution(q.t, uint64(Turn(lastNumber(key)).Execution()))
+	if !q.sees(x.Scope) {
+		return &orrerypb.ResourceUser{Job: foreignJob(x.Scope), Amount: int64(parseNumber(amount))}
+	}
 	user := &orrerypb.ResourceUser{Execution: x.Id, Job: x.JobName, Amount: int64(parseNumber(amount))}
 	for _, slot := range x.Slots {
 		if slot.State == uint32(orrery.StateRunning) {

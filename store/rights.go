@@ -1,6 +1,10 @@
 package store
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
@@ -15,7 +19,7 @@ const (
 	WayToken         = "token"         // by a token of the cluster
 	WayLogin         = "login"         // by a person's login
 	WayProxy         = "proxy"         // by a proxy that vouches for a person
-	WayKey           = "key"           // by the key of a job, which allows only to run that
+	WayKey           = "key"           // by the key of a job, which allows only to run or ping that
 )
 
 // everything is the rights of the cluster's own actors.
@@ -56,19 +60,193 @@ func (s *State) rightsOf(t *tx, author *orrerypb.Author, at int64) (orrery.Right
 	return wire.ToRights(grants), err
 }
 
-// authorize finds the rights of a command's author as of this entry.
+// authorize refuses a command unless its author has the roles that it needs as of this entry, whatever
+// the member or leader that accepted it believed.
 func (c *transaction) authorize(command *orrerypb.Command) *orrerypb.Answer {
-	c.rights = everything
-	if c.author.GetWay() == "" || !c.raisedTo(versionScopes) {
+	c.rights, c.scope = everything, ""
+	if c.author == nil || !c.raisedTo(versionScopes) {
 		return nil
 	}
 	var err error
 	if c.rights, err = c.s.rightsOf(c.t, c.author, c.at); err != nil {
 		return refusal(err)
 	}
-	c.author = proto.CloneOf(c.author)
-	c.author.Admin, c.author.Groups = c.rights.May(orrery.RoleAdmin, orrery.AllScopes), nil
+	if c.author.Way != "" {
+		c.author = proto.CloneOf(c.author)
+		c.author.Admin, c.author.Groups = c.rights.May(orrery.RoleAdmin, orrery.AllScopes), nil
+	}
+	return refusal(c.permit(command))
+}
+
+// permit is the table of what each command needs. One that is missing needs admin in the whole cluster.
+func (c *transaction) permit(command *orrerypb.Command) (err error) {
+	switch body := command.Body.(type) {
+	case *orrerypb.Command_PutJob:
+		return c.permitPut(body.PutJob.Job)
+	case *orrerypb.Command_WriteJobs:
+		for _, put := range body.WriteJobs.Puts {
+			err = cmp.Or(err, c.permitPut(put.Job))
+		}
+		for _, d := range body.WriteJobs.Deletes {
+			err = cmp.Or(err, c.onJob(orrery.RoleWrite, d.Name))
+		}
+		return err
+	case *orrerypb.Command_DeleteJob:
+		return c.onJob(orrery.RoleWrite, body.DeleteJob.Name)
+	case *orrerypb.Command_SetEnabled:
+		return c.onJob(orrery.RoleWrite, body.SetEnabled.Name)
+	case *orrerypb.Command_ClearHistory:
+		return c.onJob(orrery.RoleWrite, body.ClearHistory.Job)
+	case *orrerypb.Command_Trigger:
+		if manual, backfill := body.Trigger.GetManual(), body.Trigger.GetBackfill(); manual != nil || backfill != nil {
+			return c.onJob(orrery.RoleRun, manual.GetJob()+backfill.GetJob())
+		}
+	case *orrerypb.Command_StartBackfill:
+		for _, part := range slices.Backward(body.StartBackfill.Jobs) { // the audit row names the first
+			err = cmp.Or(err, c.onJob(orrery.RoleRun, part.Job))
+		}
+		return err
+	case *orrerypb.Command_CancelBackfill:
+		return c.onBackfill(loadBackfill(c.t, body.CancelBackfill.Id))
+	case *orrerypb.Command_Book:
+		return c.onJob(orrery.RoleRun, body.Book.Request.GetName())
+	case *orrerypb.Command_CancelBooking:
+		return c.onJob(orrery.RoleRun, body.CancelBooking.Job)
+	case *orrerypb.Command_Ping:
+		return c.on(orrery.RolePing, c.scopeOf(body.Ping.Base.GetUid()), nil)
+	case *orrerypb.Command_Cancel:
+		if x := c.execution(body.Cancel.Execution); x != nil {
+			return c.on(orrery.RoleRun, x.Scope, orrery.Errorf(orrery.NotFound, "no execution %d", x.Id))
+		}
+		return nil
+	case *orrerypb.Command_Repair:
+		if x := c.execution(body.Repair.Execution); x != nil { // it runs the current version, which may have moved
+			return cmp.Or(c.on(orrery.RoleRun, x.Scope, noExecution(x.Id)), c.on(orrery.RoleRun, c.scopeOf(x.Uid), nil))
+		}
+		return nil
+	case *orrerypb.Command_PutSecret:
+		scope, err := c.scopeOfSecret(body.PutSecret)
+		return cmp.Or(err, c.onSecret(body.PutSecret.Name, taken("secret", body.PutSecret.Name)), c.on(orrery.RoleWrite, scope, nil))
+	case *orrerypb.Command_RemoveSecret:
+		return c.onSecret(body.RemoveSecret.Name, orrery.Errorf(orrery.NotFound, "no secret %q", body.RemoveSecret.Name))
+	case *orrerypb.Command_WriteNamed:
+		return c.permitNamed(body.WriteNamed)
+	case *orrerypb.Command_SetPaused:
+		return c.on(orrery.RoleWrite, "", nil)
+	case *orrerypb.Command_WriteToken:
+		return c.permitToken(body.WriteToken)
+	case *orrerypb.Command_Note:
+		if body.Note.Action == ActionTestJob {
+			return c.on(orrery.RoleWrite, body.Note.Scope, nil)
+		}
+	}
+	return c.on(orrery.RoleAdmin, "", nil)
+}
+
+// on checks a role in the scope of something. If the author may not even read there, the error is
+// hidden, unless that is nil.
+func (c *transaction) on(role orrery.Role, scope string, hidden error) error {
+	if c.rights.May(role, scope) || c.rights.May(orrery.RoleRead, scope) || hidden == nil {
+		c.scope = scope
+		return c.rights.Check(role, scope)
+	}
+	return hidden
+}
+
+// onJob checks a role in the scope of a job. If there is none, the command itself says so.
+func (c *transaction) onJob(role orrery.Role, name string) error {
+	if j := c.jobNamed(name); j != nil {
+		return c.on(role, j.Scope, noJob(name))
+	}
 	return nil
+}
+
+// onBackfill checks the role run for the jobs that a backfill was started for. Those after them follow.
+func (c *transaction) onBackfill(b *orrerypb.BackfillRecord) (err error) {
+	if b == nil {
+		return nil
+	}
+	for _, part := range slices.Backward(b.Jobs[:max(1, len(b.Request.GetNames()))]) {
+		err = cmp.Or(err, c.on(orrery.RoleRun, c.scopeOf(part.Uid), nil))
+	}
+	return err
+}
+
+func (c *transaction) onSecret(name string, hidden error) error {
+	switch secret := loadSecret(c.t, name); {
+	case secret == nil:
+		return nil
+	case !c.s.catalog.showsSecret(c.rights, secret):
+		return hidden
+	default:
+		return c.on(orrery.RoleWrite, secret.Scope, nil)
+	}
+}
+
+// taken is the error for writing over something that the author may not see.
+func taken(kind, name string) error {
+	return orrery.Errorf(orrery.Conflict, "%s %q: the name is taken, by one of another scope; choose another", kind, name)
+}
+
+// permitPut checks the scope that a job is in, the one that it will be in, and those of the jobs that it
+// depends on, whose output it gets.
+func (c *transaction) permitPut(job *orrerypb.Job) (err error) {
+	if j := c.jobNamed(job.GetName()); j != nil {
+		err = c.on(orrery.RoleWrite, j.Scope, taken("job", j.Name))
+	}
+	for _, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
+		if parent := c.jobNamed(need.Job); parent != nil && !c.rights.May(orrery.RoleRead, parent.Scope) {
+			err = cmp.Or(err, error(orrery.Errorf(orrery.NotFound, "specified parent job not found: %q", need.Job)))
+		}
+	}
+	return cmp.Or(err, c.on(orrery.RoleWrite, scopeOfJob(job), nil))
+}
+
+func (c *transaction) permitNamed(command *orrerypb.WriteNamed) (err error) {
+	named, writes := command.Named, !command.Delete && !command.Resume
+	former := c.s.catalog.current(refOf(named.GetKind(), named.GetName())).GetNamed()
+	switch {
+	case named.GetKind() == wire.KindScope && c.author.Way == WayAnonymous:
+		return orrery.Errorf(orrery.Forbidden, "once a scope is defined, every request needs a token: add an api-token with the role admin to the configuration, and use that")
+	case named.GetKind() == wire.KindScope:
+		if former == nil || command.Delete || !sameConfinement(former.Team, named.Team) {
+			err = c.rights.Check(orrery.RoleAdmin, orrery.AllScopes)
+		}
+		return cmp.Or(err, c.on(orrery.RoleAdmin, named.Name, nil))
+	case former == nil:
+	case Shows(c.rights, former):
+		err = c.on(orrery.RoleWrite, wire.ScopeOf(former), nil)
+	case writes:
+		return taken(named.Kind, named.Name)
+	default:
+		return orrery.Errorf(orrery.NotFound, "no %s %q", named.Kind, named.Name)
+	}
+	if writes {
+		return cmp.Or(err, c.on(orrery.RoleWrite, wire.ScopeOf(named), nil))
+	}
+	return err
+}
+
+// sameConfinement reports whether two definitions of a scope give its jobs the same members, users and secrets.
+func sameConfinement(a, b *orrerypb.Scope) bool {
+	return maps.Equal(a.GetMembers(), b.GetMembers()) && slices.Equal(a.GetRunAs(), b.GetRunAs()) && slices.Equal(a.GetSecrets(), b.GetSecrets())
+}
+
+// permitToken lets only members create logins and note uses. Which tokens the author may revoke is decided
+// for each.
+func (c *transaction) permitToken(command *orrerypb.WriteToken) error {
+	switch token, way := command.GetCreate(), c.author.Way; {
+	case way == "" || token == nil && command.GetUsed() == 0:
+		return nil
+	case token.GetScope() == "":
+		return orrery.Errorf(orrery.Forbidden, "only members create logins and note the use of tokens")
+	case way == WayAnonymous:
+		return orrery.Errorf(orrery.Forbidden, "tokens protect nothing while callers need none: add an api-token with the role admin to the configuration, and use that")
+	case way == WayToken:
+		return orrery.Errorf(orrery.Forbidden, "a token of the cluster cannot create others: log in, or use a token of the configuration")
+	default:
+		return c.on(orrery.RoleAdmin, token.Scope, nil)
+	}
 }
 
 // refusal is refuse for an error. It returns nil for nil.

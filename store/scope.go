@@ -1,8 +1,11 @@
 package store
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -46,6 +49,158 @@ func (c *Catalog) grantsOf(groups []string) (all []*orrerypb.Grant) {
 		all = append(all, &orrerypb.Grant{Scope: scope, Role: uint32(best[scope].Role), Group: best[scope].Group})
 	}
 	return all
+}
+
+// mayUse reports whether the jobs of a scope may use a secret.
+func (c *Catalog) mayUse(scope string, secret *orrerypb.SecretRecord) bool {
+	return orrery.MayUseSecret(scope, c.Scope(scope), secret.Name, secret.Scope)
+}
+
+func scopeOfJob(job *orrerypb.Job) string { return job.GetMetadata()[orrery.ScopeKey] }
+
+// scopeOf returns the scope of a job, or "" if it is gone.
+func (c *transaction) scopeOf(uid uint64) string {
+	if j := c.job(uid); j != nil {
+		return j.Scope
+	}
+	return ""
+}
+
+// checkScope rejects a job that asks for members, a user or secrets outside its scope, whoever writes it.
+func (c *transaction) checkScope(put *orrerypb.PutJob) *orrerypb.Answer {
+	return refusal(c.confine(put.Job, put.Secrets, c.s.catalog.Scope(scopeOfJob(put.Job))))
+}
+
+// confine checks a job and its secrets against the definition of its scope, which may be nil. Secrets
+// that are not set yet are checked when an attempt gets them.
+func (c *transaction) confine(job *orrerypb.Job, secrets []string, definition *orrery.Scope) error {
+	for _, name := range secrets {
+		if secret := loadSecret(c.t, name); secret != nil && !orrery.MayUseSecret(scopeOfJob(job), definition, name, secret.Scope) {
+			return orrery.Invalidf("secret %q is not for this job: expected a secret of the job's scope, or one without a scope that the scope lists in secrets", name)
+		}
+	}
+	if definition == nil {
+		return nil
+	}
+	return definition.CheckJob(wire.ToJob(job))
+}
+
+// jobsIn returns the jobs of a scope.
+func (c *transaction) jobsIn(scope string) []uint64 {
+	c.flush() // updates the index
+	var uids []uint64
+	for uid, its := range c.s.jobIndex.scopes {
+		if its == scope {
+			uids = append(uids, uid)
+		}
+	}
+	slices.Sort(uids)
+	return uids
+}
+
+// checkContents rejects a version of a scope that its jobs would break, and a calendar that moves away from
+// its users. former is nil for a new definition.
+func (c *transaction) checkContents(named, former *orrerypb.Named) *orrerypb.Answer {
+	switch {
+	case named.Kind == wire.KindScope && named.Name != orrery.AllScopes && (former == nil || !sameConfinement(former.Team, named.Team)):
+		definition := wire.ToScope(named)
+		var first error
+		broken := slices.DeleteFunc(c.jobsIn(named.Name), func(uid uint64) bool {
+			record := loadDefinition(c.t, uid, loadJob(c.t, uid).Version)
+			err := c.confine(record.Job, record.Secrets, &definition)
+			if first == nil && err != nil {
+				first = orrery.Invalidf("job %s: %v", record.Job.Name, err)
+			}
+			return err == nil
+		})
+		if first != nil {
+			return refuse(orrery.Conflict, "scope %q does not fit these jobs: %s; change them first (%v)", named.Name, listed(c.names(broken)), first)
+		}
+	case named.Kind == wire.KindCalendar && named.Scope != "" && named.Scope != former.GetScope():
+		ref := refOf(named.Kind, named.Name)
+		others := c.names(slices.DeleteFunc(allIDs(c.t, userPrefix(ref)), func(uid uint64) bool { return c.scopeOf(uid) == named.Scope }))
+		for _, pause := range c.s.catalog.orEmpty().pausesUsing[ref] {
+			if c.s.catalog.current(refOf(wire.KindPause, pause)).Named.Pause.GetScope() != named.Scope {
+				others = append(others, "a pause")
+			}
+		}
+		if len(others) > 0 {
+			return refuse(orrery.Conflict, "calendar %q is used outside scope %s, by %s; remove it from their days first", named.Name, named.Scope, listed(others))
+		}
+	}
+	return nil
+}
+
+// checkEmpty rejects the deletion of a scope while anything belongs to it: its jobs would run unconfined.
+func (c *transaction) checkEmpty(scope string) *orrerypb.Answer {
+	var left []string
+	for _, name := range c.names(c.jobsIn(scope)) {
+		left = append(left, "job "+name)
+	}
+	for _, id := range allIDs(c.t, openSpace) {
+		if x := (&lazyExecution{q: query{s: c.s, t: c.t}, id: id}); len(left) == 0 && peekBytes(x.stored(), executionScope) == scope {
+			left = append(left, fmt.Sprintf("execution %d", id))
+		}
+	}
+	for _, ref := range c.s.catalog.refs("") {
+		if named := c.s.catalog.current(ref).Named; named.Kind != wire.KindScope && wire.ScopeOf(named) == scope {
+			left = append(left, named.Kind+" "+named.Name)
+		}
+	}
+	c.t.scan(secretSpace, "", func(key, _ string) bool {
+		if secret := loadSecret(c.t, key[len(secretSpace):]); secret.Scope == scope {
+			left = append(left, "secret "+secret.Name)
+		}
+		return true
+	})
+	for _, token := range findTokens(c.t, func(record string) bool { return peekBytes(record, tokenScope) == scope }) {
+		if token.ExpiresNs > c.at {
+			left = append(left, "token "+token.Name)
+		}
+	}
+	if len(left) > 0 && scope != orrery.AllScopes { // that exists without a definition
+		return refuse(orrery.Conflict, "scope %q still has %s; move or remove them first", scope, listed(left))
+	}
+	return nil
+}
+
+// keepAccess gives a restored state the scopes and tokens of the one that it replaces, so that nothing that
+// was revoked since returns. Scopes that only the backup has keep confining their jobs, but give no roles.
+// An empty cluster takes all but the logins; the result lists its tokens.
+func (s *State) keepAccess(as Raised) (revived []string) {
+	now := as.Work.catalog
+	empty := as.Above.UID == 0 && as.Work.lastToken == 0 && !now.Scoped()
+	s.kv.update(func(t *tx) {
+		c := newTransaction(s, t)
+		c.at = as.Floor.UnixNano()
+		defer c.flush()
+		for _, token := range findTokens(t, func(string) bool { return true }) {
+			if empty && token.Scope != "" && token.ExpiresNs > c.at {
+				revived = append(revived, token.Scope+"/"+token.Name)
+			} else {
+				dropTokens(t, []*orrerypb.TokenRecord{token})
+			}
+		}
+		if empty {
+			return
+		}
+		if now.Scoped() || len(as.Work.tokens) > 0 {
+			c.raiseVersion(&orrerypb.RaiseVersion{Version: versionScopes}) // all servers offer it
+		}
+		c.meta.LastToken = max(c.meta.LastToken, as.Work.lastToken)
+		for _, token := range as.Work.tokens {
+			putToken(t, token)
+		}
+		for _, ref := range slices.Concat(now.refs(wire.KindScope), s.catalog.refs(wire.KindScope)) {
+			record := now.current(ref)
+			if record == nil {
+				record = proto.CloneOf(s.catalog.current(ref))
+				record.Named.Team.Roles = nil
+			}
+			c.restoreNamed(record)
+		}
+	})
+	return revived
 }
 
 // migrateScopes copies the scopes of jobs from their definitions into their states.

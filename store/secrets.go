@@ -24,12 +24,30 @@ func (c *transaction) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
 	case (former.GetAdmin() || command.Admin) && !c.author.GetAdmin():
 		return refuseSecret(command.Name)
 	}
-	c.t.put(secretKey(command.Name), encode(&orrerypb.SecretRecord{
-		Name: command.Name, Sealed: command.Sealed, Admin: command.Admin, SetNs: c.at, Author: c.author,
-	}))
-	c.emit(&orrerypb.Event{Kind: EventSecretSet})
+	secret := &orrerypb.SecretRecord{Name: command.Name, Sealed: command.Sealed, Admin: command.Admin, SetNs: c.at, Author: c.author}
+	if secret.Scope, _ = c.scopeOfSecret(command); former == nil || former.Scope != secret.Scope {
+		losers := slices.DeleteFunc(allIDs(c.t, usesPrefix(secret.Name)), func(uid uint64) bool {
+			return !c.rights.May(orrery.RoleRead, c.scopeOf(uid)) || c.s.catalog.mayUse(c.scopeOf(uid), secret) // others get no veto
+		})
+		if len(losers) > 0 {
+			return refuse(orrery.Conflict, "secret %q: these jobs refer to it, but could not use it: %s; give it their scope, or list it in the secrets of that scope", secret.Name, listed(c.names(losers)))
+		}
+	}
+	c.t.put(secretKey(command.Name), encode(secret))
+	c.emit(&orrerypb.Event{Kind: EventSecretSet, Scope: secret.Scope})
 	c.renewWatches()
 	return &orrerypb.Answer{Changed: true}
+}
+
+// scopeOfSecret returns the scope that a secret has after it is set.
+func (c *transaction) scopeOfSecret(command *orrerypb.PutSecret) (string, error) {
+	switch former := loadSecret(c.t, command.Name); {
+	case command.Scope != "":
+		return either(command.Scope == orrery.AllScopes, "", command.Scope), nil
+	case former != nil:
+		return former.Scope, nil
+	}
+	return c.rights.Home()
 }
 
 func refuseSecret(name string) *orrerypb.Answer {
@@ -50,7 +68,7 @@ func (c *transaction) removeSecret(command *orrerypb.RemoveSecret) *orrerypb.Ans
 		return refuse(orrery.Conflict, "secret %q: jobs refer to it, and would fail without: %s", command.Name, listed(c.names(users)))
 	}
 	c.t.del(secretKey(command.Name))
-	c.emit(&orrerypb.Event{Kind: EventSecretRemoved})
+	c.emit(&orrerypb.Event{Kind: EventSecretRemoved, Scope: former.Scope})
 	c.renewWatches()
 	return &orrerypb.Answer{Changed: true}
 }
@@ -84,7 +102,12 @@ func loadSecret(t *tx, name string) *orrerypb.SecretRecord {
 // Secrets returns the sealed values of the named secrets, as in RunAttempt: a secret that is
 // not set is missing, one that the job may not use is empty. It returns nil if none is set. The
 // values are shared and must not be modified.
-func (s *State) Secrets(names []string, admin bool) (sealed map[string][]byte) {
+func (s *State) Secrets(names []string, admin bool) map[string][]byte {
+	return s.SecretsIn("", names, admin)
+}
+
+// SecretsIn is like Secrets, for a job that has a scope.
+func (s *State) SecretsIn(scope string, names []string, admin bool) (sealed map[string][]byte) {
 	if len(names) == 0 {
 		return nil
 	}
@@ -97,7 +120,7 @@ func (s *State) Secrets(names []string, admin bool) (sealed map[string][]byte) {
 			if sealed == nil {
 				sealed = make(map[string][]byte)
 			}
-			if secret.Admin && !admin {
+			if secret.Admin && !admin || !s.catalog.mayUse(scope, secret) {
 				secret.Sealed = nil
 			}
 			sealed[name] = secret.Sealed
@@ -121,14 +144,14 @@ func (q query) secrets(req *orrerypb.ListSecretsRequest, r *orrerypb.Response) {
 	}
 	for _, name := range names {
 		s := loadSecret(q.t, name)
-		if s == nil {
+		if s == nil || !q.s.catalog.showsSecret(q.rights, s) {
 			continue
 		}
-		view := &orrerypb.SecretView{Name: s.Name, Admin: s.Admin, SetNs: s.SetNs, Author: s.Author}
+		view := &orrerypb.SecretView{Name: s.Name, Scope: s.Scope, Admin: s.Admin, SetNs: s.SetNs, Author: s.Author}
 		if req.Sealed && len(req.Names) > 0 {
 			view.Sealed = s.Sealed
 		}
-		users := allIDs(q.t, usesPrefix(s.Name))
+		users := slices.DeleteFunc(allIDs(q.t, usesPrefix(s.Name)), q.hidesJob)
 		view.Uses = uint64(len(users))
 		for _, uid := range users[:min(len(users), jobsShown)] {
 			view.Jobs = append(view.Jobs, loadJob(q.t, uid).Name)

@@ -136,7 +136,7 @@ func (c *transaction) checkToken(t *orrerypb.TokenRecord) error {
 	case t.Scope == "":
 		return nil
 	case t.Role == 0 || t.Role > uint32(orrery.RoleAdmin) || len(t.Groups) > 0:
-		return orrery.Invalidf("token %q: expected the role read, run, write or admin, and no groups", t.Name)
+		return orrery.Invalidf("token %q: expected the role ping, read, run, write or admin, and no groups", t.Name)
 	case t.Proxy && (t.Scope != orrery.AllScopes || role != orrery.RoleAdmin):
 		return orrery.Invalidf("token %q: the role proxy is worth admin in the whole cluster, and takes no scope", t.Name)
 	case t.Scope != orrery.AllScopes && c.s.catalog.Scope(t.Scope) == nil:

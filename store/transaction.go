@@ -16,6 +16,7 @@ type transaction struct {
 	at      int64            // stamp of the current command
 	author  *orrerypb.Author // of the command; nil for internal ones
 	rights  orrery.Rights    // of that author
+	scope   string           // of what the command changes, for its audit row
 	revised bool             // named definitions have changed since the command was computed
 	events  []*orrerypb.Event
 

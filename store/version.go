@@ -198,6 +198,9 @@ func usesValues(j *orrerypb.Job) bool {
 // KnowsCompat reports whether jobs can have a Compat in a state of that version.
 func KnowsCompat(version uint32) bool { return version >= versionCompat }
 
+// KnowsScopes reports whether a state of that version can have scopes and tokens.
+func KnowsScopes(version uint32) bool { return version >= versionScopes }
+
 // CheckRaised rejects a command that needs a later version than the state has. The code is
 // Conflict, not Unavailable: retrying only helps once the last server runs the newer release,
 // which may be next week.

@@ -102,7 +102,7 @@ func (s *State) Watches() (all []Watched) {
 		})
 	})
 	for _, w := range all {
-		w.Watch.Secrets = s.Secrets(wire.ToTrigger(w.Watch.Trigger).SecretNames(), w.Record.Admin)
+		w.Watch.Secrets = s.SecretsIn(w.Job.Scope(), wire.ToTrigger(w.Watch.Trigger).SecretNames(), w.Record.Admin)
 	}
 	return all
 }

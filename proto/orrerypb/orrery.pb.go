@@ -5106,7 +5106,7 @@ type PutSecret struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Sealed        []byte                 `protobuf:"bytes,2,opt,name=sealed,proto3" json:"sealed,omitempty"` // the encrypted value; only members can decrypt it
 	Admin         bool                   `protobuf:"varint,3,opt,name=admin,proto3" json:"admin,omitempty"`  // only for jobs that an admin wrote
-	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`   // version 6; "": the one that it has
+	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`   // version 6; "": the one that it has, or the author's home; "*": none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8301,6 +8301,7 @@ type Notification struct {
 	Audience      uint32                 `protobuf:"varint,13,opt,name=audience,proto3" json:"audience,omitempty"`                                                                        // version 5: orrery.Audience, of the members' own receivers
 	Recovers      uint32                 `protobuf:"varint,14,opt,name=recovers,proto3" json:"recovers,omitempty"`                                                                        // version 5: orrery.News that the success resolves
 	Forecast      *Forecast              `protobuf:"bytes,15,opt,name=forecast,proto3" json:"forecast,omitempty"`                                                                         // version 6: of the kind late, which has no execution
+	Scope         string                 `protobuf:"bytes,16,opt,name=scope,proto3" json:"scope,omitempty"`                                                                               // version 6: of the execution, or else of the job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8438,6 +8439,13 @@ func (x *Notification) GetForecast() *Forecast {
 		return x.Forecast
 	}
 	return nil
+}
+
+func (x *Notification) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
 }
 
 // DayCount counts the outcomes of one day, by the leaders' stamps. Version 2.
@@ -9924,6 +9932,7 @@ type HeartbeatGranted struct {
 	FenceFloor       uint64                 `protobuf:"varint,8,opt,name=fence_floor,json=fenceFloor,proto3" json:"fence_floor,omitempty"` // attempts with lower fences have ended and can be forgotten
 	TimeNs           int64                  `protobuf:"varint,9,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`             // the cluster's time
 	ClockSet         uint64                 `protobuf:"varint,10,opt,name=clock_set,json=clockSet,proto3" json:"clock_set,omitempty"`      // of the leader's state; times with different values are not comparable
+	Scoped           bool                   `protobuf:"varint,15,opt,name=scoped,proto3" json:"scoped,omitempty"`                          // a scope is defined, so nobody is anonymous
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -10026,6 +10035,13 @@ func (x *HeartbeatGranted) GetClockSet() uint64 {
 		return x.ClockSet
 	}
 	return 0
+}
+
+func (x *HeartbeatGranted) GetScoped() bool {
+	if x != nil {
+		return x.Scoped
+	}
+	return false
 }
 
 // Watches: Dispatcher to Executor, for each heartbeat with another hash. Lost or late: the next
@@ -11174,6 +11190,7 @@ type Request struct {
 	IssuedNs  int64                  `protobuf:"varint,15,opt,name=issued_ns,json=issuedNs,proto3" json:"issued_ns,omitempty"` // by the client's clock; equal in every retry
 	Author    *Author                `protobuf:"bytes,18,opt,name=author,proto3" json:"author,omitempty"`                      // whose rights apply; absent: the member itself asks
 	Scope     string                 `protobuf:"bytes,50,opt,name=scope,proto3" json:"scope,omitempty"`                        // a read only sees this scope; "": all that the author may read
+	Role      uint32                 `protobuf:"varint,54,opt,name=role,proto3" json:"role,omitempty"`                         // and only those in which the author has this role
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Request_PutJob
@@ -11279,6 +11296,13 @@ func (x *Request) GetScope() string {
 		return x.Scope
 	}
 	return ""
+}
+
+func (x *Request) GetRole() uint32 {
+	if x != nil {
+		return x.Role
+	}
+	return 0
 }
 
 func (x *Request) GetBody() isRequest_Body {
@@ -16160,7 +16184,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06answer\x18\x02 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12\x13\n" +
 	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\x12\x1b\n" +
 	"\tissued_ns\x18\x04 \x01(\x03R\bissuedNs\x12\x14\n" +
-	"\x05index\x18\x05 \x01(\x04R\x05index\"\x98\x04\n" +
+	"\x05index\x18\x05 \x01(\x04R\x05index\"\xae\x04\n" +
 	"\fNotification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x10\n" +
@@ -16177,7 +16201,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\asecrets\x18\f \x03(\v2$.orrery.v1.Notification.SecretsEntryR\asecrets\x12\x1a\n" +
 	"\baudience\x18\r \x01(\rR\baudience\x12\x1a\n" +
 	"\brecovers\x18\x0e \x01(\rR\brecovers\x12/\n" +
-	"\bforecast\x18\x0f \x01(\v2\x13.orrery.v1.ForecastR\bforecast\x1a:\n" +
+	"\bforecast\x18\x0f \x01(\v2\x13.orrery.v1.ForecastR\bforecast\x12\x14\n" +
+	"\x05scope\x18\x10 \x01(\tR\x05scope\x1a:\n" +
 	"\fSecretsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"W\n" +
@@ -16329,7 +16354,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"T\n" +
 	"\vHeldAttempt\x12/\n" +
 	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x14\n" +
-	"\x05ended\x18\x02 \x01(\bR\x05ended\"\xb6\x02\n" +
+	"\x05ended\x18\x02 \x01(\bR\x05ended\"\xce\x02\n" +
 	"\x10HeartbeatGranted\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12 \n" +
@@ -16342,7 +16367,8 @@ const file_orrery_proto_rawDesc = "" +
 	"fenceFloor\x12\x17\n" +
 	"\atime_ns\x18\t \x01(\x03R\x06timeNs\x12\x1b\n" +
 	"\tclock_set\x18\n" +
-	" \x01(\x04R\bclockSet\"R\n" +
+	" \x01(\x04R\bclockSet\x12\x16\n" +
+	"\x06scoped\x18\x0f \x01(\bR\x06scoped\"R\n" +
 	"\aWatches\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\x04R\x04hash\x123\n" +
 	"\awatches\x18\x02 \x03(\v2\x19.orrery.v1.WatchedTriggerR\awatches\"\xe5\x03\n" +
@@ -16453,13 +16479,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x9d\x14\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xb1\x14\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
 	"\tissued_ns\x18\x0f \x01(\x03R\bissuedNs\x12)\n" +
 	"\x06author\x18\x12 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x14\n" +
-	"\x05scope\x182 \x01(\tR\x05scope\x123\n" +
+	"\x05scope\x182 \x01(\tR\x05scope\x12\x12\n" +
+	"\x04role\x186 \x01(\rR\x04role\x123\n" +
 	"\aput_job\x18\x02 \x01(\v2\x18.orrery.v1.PutJobRequestH\x00R\x06putJob\x126\n" +
 	"\n" +
 	"delete_job\x18\x03 \x01(\v2\x15.orrery.v1.JobRequestH\x00R\tdeleteJob\x122\n" +

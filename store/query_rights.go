@@ -1,0 +1,138 @@
+package store
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// What a reader may not see does not exist. Where it affects what the reader does see, such as a job after
+// one of theirs, it is named only by its scope.
+
+func (q query) sees(scope string) bool { return q.rights.May(orrery.RoleRead, scope) }
+func (q query) seesAll() bool          { return q.sees(orrery.AllScopes) }
+
+// hidesJob reports whether the reader may not see a job. One that is deleted has no scope.
+func (q query) hidesJob(uid uint64) bool { return !q.seesAll() && !q.sees(q.s.jobIndex.scopes[uid]) }
+
+func (x *lazyExecution) visible() bool {
+	return x.q.seesAll() || x.q.sees(peekBytes(x.stored(), executionScope))
+}
+
+// lookup is lookupName for the reader.
+func (q query) lookup(name string) (uid uint64, ok bool) {
+	uid, ok = lookupName(q.t, name)
+	return uid, ok && !q.hidesJob(uid)
+}
+
+// Hides reports whether an author has no role in a scope, so that it must learn nothing of what is there.
+func (s *State) Hides(author *orrerypb.Author, scope string) (hides bool) {
+	if author.GetWay() != "" {
+		s.kv.view(func(t *tx) {
+			rights, _ := s.rightsOf(t, author, 0)
+			hides = !rights.May(orrery.RolePing, scope)
+		})
+	}
+	return hides
+}
+
+// visibleJobs leaves the jobs that the reader may not see out of an iteration. It reads no records.
+func (q query) visibleJobs(each func(bool, func(*lazyJob) bool)) func(bool, func(*lazyJob) bool) {
+	if q.seesAll() {
+		return each
+	}
+	return func(descending bool, fn func(*lazyJob) bool) {
+		each(descending, func(j *lazyJob) bool { return !q.sees(q.s.jobIndex.scopes[j.uid]) || fn(j) })
+	}
+}
+
+// countJobs returns the number of jobs that the reader sees.
+func (q query) countJobs() (n int) {
+	if q.seesAll() {
+		return q.s.kv.count(nameSpace)
+	}
+	for _, scope := range q.rights.Where(orrery.RoleRead) {
+		n += q.s.jobIndex.inScope[scope]
+	}
+	return n
+}
+
+// countExecutions returns how many executions the reader sees in an index, among the keys that contain a text.
+func (q query) countExecutions(space, text string) (n uint64) {
+	q.t.scan(space, "", func(key, _ string) bool {
+		id := lastNumber(key)
+		if space == readySpace {
+			id = uint64(Turn(id).Execution())
+		}
+		if strings.Contains(key, text) && (&lazyExecution{q: q, id: id}).visible() {
+			n++
+		}
+		return true
+	})
+	return n
+}
+
+// foreignJob stands for the name of a job that the reader may not see.
+func foreignJob(scope string) string {
+	return either(scope == "", "a job without a scope", "a job of scope "+scope)
+}
+
+func (j *lazyJob) shownName() string {
+	if scope := peekBytes(j.stored(), stateScope); !j.q.sees(scope) {
+		return foreignJob(scope)
+	}
+	return j.name()
+}
+
+// shownName returns the name of a job as the author may see it. The job need not exist yet.
+func (c *transaction) shownName(name string) string {
+	if j := c.jobNamed(name); j != nil && !c.rights.May(orrery.RoleRead, j.Scope) {
+		return foreignJob(j.Scope)
+	}
+	return name
+}
+
+func (c *transaction) joinShown(names []string, separator string) string {
+	names = slices.Clone(names)
+	for i, name := range names {
+		names[i] = c.shownName(name)
+	}
+	return strings.Join(names, separator)
+}
+
+// maskForecast hides the foreign jobs in a forecast.
+func (q query) maskForecast(f *orrerypb.Forecast) {
+	if q.seesAll() {
+		return
+	}
+	hidden := func(name string) bool { _, ok := q.lookup(name); return !ok }
+	f.Steps = slices.DeleteFunc(f.Steps, func(step *orrerypb.ForecastStep) bool { return hidden(step.Job) })
+	f.Unmeasured = slices.DeleteFunc(f.Unmeasured, hidden)
+	for i, name := range f.Path {
+		if uid, _ := lookupName(q.t, name); q.hidesJob(uid) {
+			f.Path[i] = foreignJob(q.s.jobIndex.scopes[uid])
+		}
+	}
+}
+
+// Shows reports whether a reader may see a named definition; never if it is nil. Without a scope, calendars
+// and resources are for everyone, and so are pauses unless they name jobs.
+func Shows(rights orrery.Rights, named *orrerypb.Named) bool {
+	scope := wire.ScopeOf(named)
+	return named != nil && (rights.May(orrery.RoleRead, scope) || scope == "" && len(named.Pause.GetJobs()) == 0)
+}
+
+// ShowsEvent is like Shows, for an event. Those about the cluster are for everyone.
+func ShowsEvent(rights orrery.Rights, e *orrerypb.Event) bool {
+	mayNameJobs := e.Job != "" || e.Kind == EventPausePut || e.Kind == EventPauseDeleted || e.Kind == EventCommandPanicked
+	return rights.May(orrery.RoleRead, e.Scope) || e.Scope == "" && !mayNameJobs
+}
+
+// showsSecret reports whether a reader may know of a secret: it belongs to one of their scopes, or one lists it.
+func (c *Catalog) showsSecret(rights orrery.Rights, secret *orrerypb.SecretRecord) bool {
+	return rights.May(orrery.RoleRead, secret.Scope) ||
+		slices.ContainsFunc(rights.Where(orrery.RoleRead), func(scope string) bool { return c.Scope(scope) != nil && c.mayUse(scope, secret) })
+}
