@@ -37,6 +37,7 @@ type Job struct {
 	ExpiresAt      time.Time                    `json:"expires_at,omitzero"`      // from this time on, neither the schedule nor other jobs trigger the job
 	StartsAt       time.Time                    `json:"starts_at,omitzero"`       // before this time, neither the schedule nor other jobs trigger the job; @every counts from it
 	Description    string                       `json:"description,omitzero"`     // what the job does
+	Scope          string                       `json:"scope,omitzero"`           // the team or repository that the job belongs to. Default: the list's, else the one that it has, else the only one in which its author may write
 	Labels         map[string]string            `json:"labels,omitzero"`          // like metadata, but not shown to Dkron's clients
 	DST            *DST                         `json:"dst,omitzero"`             // how fixed times are handled at DST transitions
 	Days           *Days                        `json:"days,omitzero"`            // days on which the schedule applies
@@ -178,6 +179,7 @@ type Execution struct {
 	Fence           uint64            `json:"fence,omitzero"`
 	Members         []string          `json:"members,omitzero"` // members on which the execution runs, by slot
 	Root            string            `json:"root,omitzero"`    // first execution of the chain
+	Scope           string            `json:"scope,omitzero"`   // scope of the job when it fired
 	Parents         []Parent          `json:"parents,omitzero"`
 	Blocker         string            `json:"blocker,omitzero"` // execution that blocked this one
 	Attempts        []Attempt         `json:"attempts,omitzero"`
@@ -235,7 +237,7 @@ type Value struct {
 
 // Mistake is an error in a job's definition.
 type Mistake struct {
-	Kind    string `json:"kind,omitzero"`    // set if job is the name of one of these (calendar, pause, resource)
+	Kind    string `json:"kind,omitzero"`    // set if job is the name of one of these (calendar, pause, resource, scope)
 	Job     string `json:"job,omitzero"`     // name of the job; absent if it has none or the error concerns the whole text
 	Field   string `json:"field,omitzero"`   // path of the field, such as retry.backoff.max
 	Line    int    `json:"line,omitzero"`    // line, from 1; absent if unknown

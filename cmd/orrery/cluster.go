@@ -59,6 +59,9 @@ func statusTable(s api.Status) printer.Table {
 	if len(s.FailedJobs) > 0 {
 		t.Add("", "for details: orrery execution why "+s.FailedJobs[0].Job)
 	}
+	for _, warning := range s.Warnings {
+		t.Add("WARNING", warning)
+	}
 	unreachable := slices.Contains(s.Failed, s.Leader)
 	leader := s.Leader + " for " + api.Ago(s.Since, now)
 	switch {
@@ -156,7 +159,7 @@ func auditCommand() *cobra.Command {
 		Short: "Show the audit log, latest first",
 		Long: "Show the audit log: who changed or ran a job or changed the cluster, with which token, from which\n" +
 			"address and through which member. Entries are kept for three months. The members' logs have them\n" +
-			"too, along with rejected requests. Needs a token with the scope admin; any token can use\n" +
+			"too, along with rejected requests. Needs the role admin; any reader can use\n" +
 			"`orrery job versions` to see who wrote a job.",
 		Args: noArgs("did you mean --job %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -172,7 +175,7 @@ func auditCommand() *cobra.Command {
 	})
 	f := cmd.Flags()
 	f.StringVar(&query.Job, "job", "", "show only changes to this job")
-	f.StringVar(&query.Who, "who", "", "show only actions by the token with this name")
+	f.StringVar(&query.Who, "who", "", "show only actions of this person or token")
 	sinceFlag(f, &since, "show only entries written")
 	f.BoolVarP(&follow, "follow", "f", false, "show the oldest first, then new entries as they are written; with -o json, one per line")
 	f.IntVar(&query.Limit, "limit", 50, "maximum number to show; 0 shows all")
@@ -182,9 +185,9 @@ func auditCommand() *cobra.Command {
 }
 
 func auditTable(rows []api.AuditRow) printer.Table {
-	t := printer.Table{Columns: []string{"AT", "WHO", "FROM", "MEMBER", "ACTION", "TARGET", "VERSION", "EXECUTION"}}
+	t := printer.Table{Columns: []string{"AT", "WHO", "FROM", "MEMBER", "ACTION", "TARGET", "SCOPE", "VERSION", "EXECUTION"}}
 	for _, r := range rows {
-		t.Add(r.At.Time, r.Who, orDash(r.From), r.Member, r.Action, orDash(cmp.Or(r.Job, r.About)), orDash(r.Version), orDash(r.Execution))
+		t.Add(r.At.Time, r.Who, orDash(r.From), r.Member, r.Action, orDash(cmp.Or(r.Job, r.About)), orDash(r.Scope), orDash(r.Version), orDash(r.Execution))
 	}
-	return t
+	return t.WithoutEmpty("SCOPE")
 }

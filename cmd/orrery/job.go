@@ -47,7 +47,7 @@ func jobListCommand() *cobra.Command {
 	f.StringVar(&q.Status, "status", "", "filter by the last execution: success, failed, cancelled, untriggered, or unplaced (no member could run it)")
 	f.StringVar(&q.Disabled, "disabled", "", "filter by whether the job is disabled: true or false")
 	f.StringToStringVar(&q.Metadata, "metadata", nil, "filter by metadata key=value; repeatable")
-	f.StringVar(&q.Scope, "scope", "", "filter by the scope set by apply --scope")
+	f.StringVar(&q.Scope, "scope", "", "filter by scope")
 	f.StringVar(&q.Sort, "sort", "", "sort by name, displayname, schedule, owner, success_count, error_count, last_success, last_error, last_run or next")
 	f.BoolVar(&q.Desc, "desc", false, "sort in descending order")
 	return cmd

@@ -181,7 +181,7 @@ func jobExportCommand() *cobra.Command {
 	cmd := withClient(&cobra.Command{
 		Use:               "export [NAME…]",
 		Short:             "Print job definitions that apply accepts",
-		Long:              "Print job definitions that apply accepts. Without NAME and --scope, this includes all calendars and\nresources, and the pauses that have not ended.",
+		Long:              "Print job definitions that apply accepts. Without NAME, this includes scopes, calendars and\nresources, and the pauses that have not ended.",
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if scope != "" && len(names) > 0 {
@@ -193,15 +193,15 @@ func jobExportCommand() *cobra.Command {
 		}
 		warnIfRedacted(cmd.ErrOrStderr(), jobs)
 		var named []api.Named
-		if scope == "" && len(names) == 0 {
-			if named, err = currentNamed(cmd.Context(), c); err != nil {
+		if len(names) == 0 {
+			if named, err = currentNamed(cmd.Context(), c, scope); err != nil {
 				return err
 			}
 		}
 		return export(cmd.OutOrStdout(), format, jobs, named...)
 	})
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
-	cmd.Flags().StringVar(&scope, "scope", "", "export only jobs of this scope")
+	cmd.Flags().StringVar(&scope, "scope", "", "export only what belongs to this scope")
 	return cmd
 }
 
@@ -214,7 +214,7 @@ func warnIfRedacted(w io.Writer, jobs []api.Job) {
 		}
 	}
 	if hidden > 0 {
-		fmt.Fprintf(w, "warning: %d of %d jobs have %s in place of secrets, so apply will reject them: export with a token that has the scope write\n", hidden, len(jobs), orrery.Redacted)
+		fmt.Fprintf(w, "warning: %d of %d jobs have %s in place of secrets, so apply will reject them: export with a token that has the role write\n", hidden, len(jobs), orrery.Redacted)
 	}
 }
 
@@ -234,15 +234,15 @@ func jobsOf(ctx context.Context, c *client.Client, scope string, names []string)
 	return jobs, nil
 }
 
-// currentNamed returns all definitions other than jobs, except pauses that have ended.
-func currentNamed(ctx context.Context, c *client.Client) (named []api.Named, err error) {
+// currentNamed returns the definitions other than jobs, of one scope or of all, except pauses that have ended.
+func currentNamed(ctx context.Context, c *client.Client, scope string) (named []api.Named, err error) {
 	for _, kind := range api.NamedKinds {
 		all, err := c.ListNamed(ctx, kind)
 		if err != nil && orrery.CodeOf(err) != orrery.Invalid { // an older agent does not know the route
 			return nil, err
 		}
 		for _, v := range all {
-			if kind != api.KindPause || v.Window != nil {
+			if (kind != api.KindPause || v.Window != nil) && (scope == "" || v.Definition.Scope == scope) {
 				named = append(named, v.Definition)
 			}
 		}

@@ -5,16 +5,11 @@ package main
 import (
 	"crypto/rand"
 	"encoding/base64"
-	"errors"
 	"fmt"
-	"os"
-	"regexp"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
 )
 
@@ -37,64 +32,6 @@ func keygenCommand() *cobra.Command {
 			return nil
 		},
 	}
-}
-
-func tokenCommand() *cobra.Command {
-	return group("token", "Create API tokens", tokenCreateCommand())
-}
-
-var tokenName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
-
-func tokenCreateCommand() *cobra.Command {
-	var asked []string
-	var file string
-	cmd := &cobra.Command{
-		Use:   "create NAME",
-		Short: "Create an API token",
-		Long: "Create an API token. The token is printed to stdout and stored nowhere. The members need a line with\n" +
-			"its hash in their configuration; that line goes to stderr, or is appended to --file.",
-		Args: checkArgs(cobra.ExactArgs(1)),
-		RunE: func(cmd *cobra.Command, names []string) error {
-			if !tokenName.MatchString(names[0]) {
-				return usagef("name %q: expected 1 to 64 letters, digits, '_', '-' and '.'; it appears in the audit log", names[0])
-			}
-			token := "orrery_" + rand.Text() + rand.Text()
-			line := httpapi.TokenLine(names[0], strings.Join(asked, "+"), token)
-			if _, err := httpapi.ParseToken(line); err != nil {
-				return usagef("--scope: %w", err)
-			}
-			if file != "" {
-				if err := appendLine(file, line); err != nil {
-					return fmt.Errorf("--file: %w", err)
-				}
-				fmt.Fprintln(cmd.OutOrStdout(), token)
-				fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; members accept it with api-token-file: %s\n", file)
-				return nil
-			}
-			fmt.Fprintln(cmd.OutOrStdout(), token)
-			fmt.Fprintf(cmd.ErrOrStderr(), "the token above is shown only once; give it to clients as ORRERY_TOKEN\n"+
-				"on each member, add this to orrery.yml, or the line to api-token-file, and reload:\n\napi-token:\n  - %s\n",
-				line)
-			return nil
-		},
-	}
-	cmd.Flags().StringSliceVar(&asked, "scope", []string{"read"}, "permissions: read, run (includes read), write (includes run) or admin (everything)")
-	cmd.Flags().StringVar(&file, "file", "", "append the token's hash to this file, for api-token-file")
-	return cmd
-}
-
-// appendLine adds a line to a file, which it creates if needed. Hashes of tokens are not secret, so the
-// umask decides who can read it.
-func appendLine(path, line string) error {
-	if before, _ := os.ReadFile(path); len(before) > 0 && before[len(before)-1] != '\n' { // opening reports errors
-		line = "\n" + line
-	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(f, line)
-	return errors.Join(err, f.Close())
 }
 
 func tlsCommand() *cobra.Command {

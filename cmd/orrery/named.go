@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
-// namedKind is a kind of definition beside jobs: calendars, pauses or resources. All kinds have the same commands.
+// namedKind is a kind of definition beside jobs: calendars, pauses, resources or scopes. All kinds have the same commands.
 type namedKind struct {
 	name  string
 	table func([]api.NamedView) printer.Table

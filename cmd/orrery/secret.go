@@ -51,6 +51,7 @@ func secretSetCommand() *cobra.Command {
 		return printOnSuccess(cmd, c.SetSecret(cmd.Context(), names[0], value), "secret "+names[0]+" is set")
 	})
 	cmd.Flags().StringVarP(&file, "file", "f", "-", "file with the value, or - for stdin")
+	cmd.Flags().StringVar(&value.Scope, "scope", "", "allow only the jobs of this scope to use it; '*' is none (default: as for a job)")
 	cmd.Flags().BoolVar(&value.Admin, "admin", false, "allow only jobs written with an admin token to use it")
 	return cmd
 }
@@ -125,11 +126,11 @@ func usersCell(first []string, total int) string {
 }
 
 func secretTable(secrets []api.Secret) printer.Table {
-	t := printer.Table{Columns: []string{"NAME", "SET", "BY", "SCOPE", "USED BY"}}
+	t := printer.Table{Columns: []string{"NAME", "SET", "BY", "SCOPE", "ROLE", "USED BY"}}
 	for _, s := range secrets {
-		t.Add(s.Name, s.SetAt.Time, s.SetBy, map[bool]string{true: "admin", false: "write"}[s.Admin], usersCell(s.Jobs, int(s.JobCount)))
+		t.Add(s.Name, s.SetAt.Time, s.SetBy, orDash(s.Scope), map[bool]string{true: "admin", false: "write"}[s.Admin], usersCell(s.Jobs, int(s.JobCount)))
 	}
-	return t
+	return t.WithoutEmpty("SCOPE")
 }
 
 func secretRemoveCommand() *cobra.Command {

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -244,6 +245,9 @@ func showRestorePlan(w io.Writer, plan api.RestorePlan, runMissed bool) error {
 		} else {
 			fmt.Fprintf(w, "all of this is skipped; executions that --run-missed would run: %d\n", plan.Runs)
 		}
+	}
+	if len(plan.Tokens) > 0 {
+		fmt.Fprintf(w, "these tokens of the snapshot become valid, even if they were revoked since: %s\n", strings.Join(plan.Tokens, ", "))
 	}
 	if plan.SchedulePaused {
 		fmt.Fprintln(w, "the schedule stays paused until orrery resume")

@@ -68,7 +68,7 @@ func (m *member) apiOptions(tokens []httpapi.Token, out error) httpapi.Options {
 	proxies, _ := m.cfg.Proxies() // checked with the configuration
 	return httpapi.Options{
 		Out: out, TrustedProxies: proxies,
-		Tokens: tokens, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
+		Tokens: tokens, Scoped: m.file.get().Scoped, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
 		MaxBody: int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
 		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.logger("api"), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
 	}

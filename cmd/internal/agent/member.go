@@ -393,7 +393,7 @@ func (m *member) ports() actors.Ports {
 		Sources:    m.sources,
 		Executor: actors.ExecutorBoot{
 			Processes: m.found, Former: m.former, Slots: m.slots(), Resources: m.resources(), Executors: m.executors,
-			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(), RunAs: m.cfg.RunAs,
+			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(), RunAs: m.cfg.RunAs, Scoped: m.file.get().Scoped,
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{
 			Name: m.name, Incarnation: m.incarnation, Status: actors.MemberAlive, Server: m.cfg.Server, Tags: info.Tags,
@@ -483,6 +483,10 @@ func (m *member) isVoter() bool { return slices.Contains(m.raft.Servers(), m.nam
 func (m *member) emit(actor string, event any) {
 	if _, ok := event.(actors.Drained); ok {
 		m.drained.Store(true)
+	}
+	if e, ok := event.(actors.ScopesChanged); ok { // so rare that it may wait for the disk
+		m.api.SetScoped(e.Scoped)
+		m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) { s.Scoped = e.Scoped })
 	}
 	m.observer.Emit(actor, event)
 	if e, ok := event.(*orrerypb.Event); ok {

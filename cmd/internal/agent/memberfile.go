@@ -29,6 +29,7 @@ type memberState struct {
 	Drains  bool      `json:"drains,omitzero"`  // it gets no new work
 	Leaves  bool      `json:"leaves,omitzero"`  // it leaves the cluster as soon as its attempts have ended
 	Left    time.Time `json:"left,omitzero"`    // when it left; it stays out until an operator makes it join
+	Scoped  bool      `json:"scoped,omitzero"`  // the cluster has scopes, so the API needs a token even without a leader
 
 	FirstRelease bool `json:"first_release,omitzero"` // upgraded from that release, and may be downgraded again
 }

@@ -164,7 +164,7 @@ type Recording struct {
 
 // Mistake is an error in a job's definition, with its position in the submitted text.
 type Mistake struct {
-	Kind    string `json:"kind,omitempty" enum:"calendar,pause,resource" doc:"set if job is the name of one of these"`
+	Kind    string `json:"kind,omitempty" enum:"calendar,pause,resource,scope" doc:"set if job is the name of one of these"`
 	Job     string `json:"job,omitempty" doc:"name of the job; absent if it has none or the error concerns the whole text"`
 	Field   string `json:"field,omitempty" doc:"path of the field, such as retry.backoff.max"`
 	Line    int    `json:"line,omitempty" doc:"line, from 1; absent if unknown"`
@@ -176,7 +176,9 @@ type Mistake struct {
 type AuditRow struct {
 	ID        uint64 `json:"id"`
 	At        Time   `json:"at"`
-	Who       string `json:"who" doc:"name of the API token; anonymous if none was configured"`
+	Who       string `json:"who" doc:"the person, or the name of the token; anonymous if none was required"`
+	Way       string `json:"way,omitempty" enum:"login,token,proxy,configuration,key,anonymous" doc:"how the caller was authenticated"`
+	Scope     string `json:"scope,omitempty" doc:"scope of what was changed"`
 	From      string `json:"from,omitempty" doc:"client address"`
 	Member    string `json:"member" doc:"member that received the request"`
 	Action    string `json:"action" doc:"such as create_job, run_job or set_secret. Actions outside the replicated state, such as leave or restore_snapshot, are recorded before they run"`
@@ -191,7 +193,7 @@ type AuditRow struct {
 func FromAudit(r *orrerypb.AuditRecord) AuditRow {
 	return AuditRow{
 		ID: r.GetId(), At: Time{wire.Time(r.GetAtNs())},
-		Who: r.GetAuthor().GetWho(), From: r.GetAuthor().GetFrom(), Member: r.GetAuthor().GetMember(),
+		Who: r.GetAuthor().GetWho(), Way: r.GetAuthor().GetWay(), Scope: r.GetScope(), From: r.GetAuthor().GetFrom(), Member: r.GetAuthor().GetMember(),
 		Action: r.GetAction(), Job: r.GetJob(), Version: r.GetVersion(), Execution: FormatID(r.GetExecution()), About: r.GetAbout(), Index: r.GetIndex(),
 	}
 }
@@ -199,7 +201,8 @@ func FromAudit(r *orrerypb.AuditRecord) AuditRow {
 // Secret describes a secret of the cluster without its value.
 type Secret struct {
 	Name     string   `json:"name"`
-	Admin    bool     `json:"admin" doc:"only for jobs written with scope admin"`
+	Scope    string   `json:"scope,omitempty" doc:"only for the jobs of this scope"`
+	Admin    bool     `json:"admin" doc:"only for jobs written by an admin of the cluster"`
 	SetAt    Time     `json:"set_at"`
 	SetBy    string   `json:"set_by" doc:"name of the API token"`
 	Jobs     []string `json:"jobs" doc:"jobs that refer to the secret, at most 100"`
@@ -209,7 +212,7 @@ type Secret struct {
 // FromSecret converts a secret to its JSON form.
 func FromSecret(s *orrerypb.SecretView) Secret {
 	return Secret{
-		Name: s.GetName(), Admin: s.GetAdmin(), SetAt: Time{wire.Time(s.GetSetNs())}, SetBy: s.GetAuthor().GetWho(),
+		Name: s.GetName(), Scope: s.GetScope(), Admin: s.GetAdmin(), SetAt: Time{wire.Time(s.GetSetNs())}, SetBy: s.GetAuthor().GetWho(),
 		Jobs: append([]string{}, s.GetJobs()...), JobCount: s.GetUses(),
 	}
 }
@@ -217,7 +220,8 @@ func FromSecret(s *orrerypb.SecretView) Secret {
 // SecretValue is the request body that sets a secret.
 type SecretValue struct {
 	Value string `json:"value" doc:"up to 64 KiB; stored encrypted and never shown"`
-	Admin bool   `json:"admin,omitempty" doc:"only for jobs written with scope admin"`
+	Admin bool   `json:"admin,omitempty" doc:"only for jobs written by an admin of the cluster"`
+	Scope string `json:"scope,omitempty" doc:"only for the jobs of this scope; * is none. Default: as for a job"`
 }
 
 // Anonymous is the name of all callers if no tokens are configured.
@@ -225,11 +229,14 @@ const Anonymous = "anonymous"
 
 // Session describes the caller. After login, a browser is authenticated by a cookie.
 type Session struct {
-	Name      string    `json:"name" doc:"name of the token; anonymous if no tokens are configured"`
-	Scope     string    `json:"scope" enum:"read,run,write,admin" doc:"highest scope; it includes those before it"`
-	Tokens    bool      `json:"tokens" doc:"false if this member has no tokens configured: every caller has scope admin"`
+	Name      string    `json:"name" doc:"the person, or the name of the token; anonymous if none is required"`
+	Way       string    `json:"way" enum:"login,token,proxy,configuration,anonymous" doc:"how the caller was authenticated"`
+	Scope     string    `json:"scope" enum:"none,ping,read,run,write,admin" doc:"the highest of the roles"`
+	Roles     []Grant   `json:"roles" nullable:"false" doc:"the highest role in each scope; one in * applies to all"`
+	Scopes    []string  `json:"scopes" nullable:"false" doc:"the defined scopes that the caller may read"`
+	Tokens    bool      `json:"tokens" doc:"false if this member requires no token: every caller is admin"`
 	Cookie    bool      `json:"cookie" doc:"authenticated by a cookie instead of a token"`
-	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"when the cookie expires; a request in the second half of its lifetime renews it"`
+	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"when the cookie, login or token expires; a request in the second half of its lifetime renews the cookie of a token"`
 	Member    string    `json:"member" doc:"member that answered"`
 	Clear     bool      `json:"clear,omitempty" doc:"the connection to this member does not use TLS: the token can be intercepted"`
 }
@@ -247,6 +254,8 @@ type RestorePlan struct {
 	Jobs   int         `json:"jobs" doc:"number of jobs that have missed work since the snapshot"`
 	Runs   int         `json:"runs" doc:"number of executions that run_missed would start"`
 	Missed []MissedJob `json:"missed" doc:"the first 10,000 of these jobs, by name"`
+
+	Tokens []string `json:"tokens,omitempty" doc:"tokens of the snapshot that are valid again, as scope/name; only an empty cluster takes them"`
 }
 
 // MissedJob describes the work that a job has missed since a snapshot.
@@ -263,7 +272,7 @@ const maxMissedJobs = 10_000
 
 // FromRestoration converts the store's report on a restore to its JSON form.
 func FromRestoration(r store.Restoration) RestorePlan {
-	plan := RestorePlan{SchedulePaused: r.Pauses.Schedule, WritesPaused: r.Pauses.Writes, Jobs: len(r.Missed), Missed: []MissedJob{}}
+	plan := RestorePlan{SchedulePaused: r.Pauses.Schedule, WritesPaused: r.Pauses.Writes, Jobs: len(r.Missed), Missed: []MissedJob{}, Tokens: r.Tokens}
 	for _, m := range r.Missed {
 		plan.Runs += m.Runs
 		if len(plan.Missed) < maxMissedJobs {

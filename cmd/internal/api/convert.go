@@ -66,6 +66,7 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		Needs: c.needs(j), Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Processors: j.Processors, History: int(j.History),
 		Notify: c.notify(j.Notify),
 	}
+	c.scope(&w, j.Scope)
 	c.enum(&w.ForDate, j.ForDate)
 	c.enum(&w.Targets, j.Targets)
 	c.enum(&w.QueueKeep, j.QueueKeep)
@@ -313,6 +314,7 @@ func FromDomain(w orrery.Job) Job {
 		Executor: w.Executor, ExecutorConfig: w.ExecutorConfig, History: CountOrDefault(w.History),
 		Notify: fromNotify(w.Notify), Compat: enumName(w.Compat),
 	}
+	j.takeScope()
 	j.Processors = make(Processors, len(w.Processors)) // never null, as in Dkron
 	for name, config := range w.Processors {
 		if config == nil {

@@ -39,6 +39,7 @@ type Execution struct {
 	Fence     uint64    `json:"fence,omitempty"`
 	Members   []string  `json:"members,omitempty" doc:"members on which the execution runs, by slot"`
 	Root      string    `json:"root,omitempty" doc:"first execution of the chain"`
+	Scope     string    `json:"scope,omitempty" doc:"scope of the job when it fired"`
 	Parents   []Parent  `json:"parents,omitempty"`
 	Blocker   string    `json:"blocker,omitempty" doc:"execution that blocked this one"`
 	Attempts  []Attempt `json:"attempts,omitempty"`
@@ -119,7 +120,7 @@ func (x *Execution) Ending() string {
 // or was skipped.
 func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 	base := Execution{
-		JobName: r.GetJobName(), Group: int64(r.GetId()), Cause: orrery.CauseKind(r.GetCause()).String(),
+		JobName: r.GetJobName(), Scope: r.GetScope(), Group: int64(r.GetId()), Cause: orrery.CauseKind(r.GetCause()).String(),
 		Reason: r.GetReason(), CreatedAt: wire.Time(r.GetCreatedNs()), Due: wire.Time(r.GetDueNs()), SkippedTo: wire.Time(r.GetSkippedToNs()),
 		Blocker: FormatID(r.GetBlocker()), Skips: r.GetSkips(), JobVersion: r.GetJobVersion(),
 		Date: orrery.Date(r.GetDate()).String(), Backfill: FormatID(r.GetBackfill()), Pause: r.GetPause(), By: r.GetAuthor().GetWho(),

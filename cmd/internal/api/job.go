@@ -49,6 +49,7 @@ type Job struct {
 	StartsAt       Time              `json:"starts_at" doc:"before this time, neither the schedule nor other jobs trigger the job; @every counts from it"`
 
 	Description   string            `json:"description,omitempty" doc:"what the job does"`
+	Scope         string            `json:"scope,omitempty" doc:"the team or repository that the job belongs to. Default: the list's, else the one that it has, else the only one in which its author may write"`
 	Labels        map[string]string `json:"labels,omitempty" doc:"like metadata, but not shown to Dkron's clients"`
 	DST           *DST              `json:"dst,omitempty" doc:"how fixed times are handled at DST transitions"`
 	Days          *Days             `json:"days,omitempty" doc:"days on which the schedule applies"`

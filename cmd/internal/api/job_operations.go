@@ -231,7 +231,7 @@ type Plan struct {
 
 // Change is the change to one job, calendar, pause or resource.
 type Change struct {
-	Kind   string   `json:"kind,omitempty" enum:"calendar,pause,resource" doc:"absent for a job"`
+	Kind   string   `json:"kind,omitempty" enum:"calendar,pause,resource,scope" doc:"absent for a job"`
 	Name   string   `json:"name"`
 	Action string   `json:"action" enum:"create,update,delete,none"`
 	Fields []string `json:"fields,omitempty" doc:"fields that an update changes"`

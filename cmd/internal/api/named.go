@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -16,17 +17,19 @@ const (
 	KindCalendar = wire.KindCalendar
 	KindPause    = wire.KindPause
 	KindResource = wire.KindResource
+	KindScope    = wire.KindScope
 )
 
 // NamedKinds are the kinds of Named, in the order in which a list writes them.
-var NamedKinds = []string{KindCalendar, KindPause, KindResource}
+var NamedKinds = []string{KindScope, KindCalendar, KindPause, KindResource}
 
-// Named is a definition beside jobs, as users write it. The key that holds its name is its kind: exactly one of
-// Calendar, Pause and Resource is set. The tag kind marks the keys that only one kind has.
+// Named is a definition beside jobs, as users write it. The key that holds its name is its kind: one of Calendar,
+// Pause and Resource, or else Scope. The tag kind marks the keys that only some kinds have.
 type Named struct {
 	Calendar    string `json:"calendar,omitempty" kind:"calendar" doc:"name of the calendar"`
 	Pause       string `json:"pause,omitempty" kind:"pause" doc:"name of the pause"`
 	Resource    string `json:"resource,omitempty" kind:"resource" doc:"name of the resource"`
+	Scope       string `json:"scope,omitempty" kind:"scope, calendar or pause" doc:"name of the scope; '*' is the whole cluster. A calendar with a scope is only for its jobs, and a pause holds only these"`
 	Description string `json:"description,omitempty" doc:"what it is for"`
 
 	Dates Words `json:"dates,omitempty" kind:"calendar" doc:"'2027-05-06', '2027-12-24..2027-12-31' or yearly '12-25', each optionally followed by a name; or weekdays, such as 'SAT,SUN' or 'MON#2'"`
@@ -38,17 +41,26 @@ type Named struct {
 	Timezone string            `json:"timezone,omitempty" kind:"pause" doc:"time zone of schedule, and of times without an offset. Default: the cluster's"`
 	Days     *Days             `json:"days,omitempty" kind:"pause" doc:"with schedule: as for a job"`
 	Jobs     Words             `json:"jobs,omitempty" kind:"pause" doc:"pause the jobs with these names; '*' and '?' are wildcards. Without jobs, scope and members: all jobs"`
-	Scope    string            `json:"scope,omitempty" kind:"pause" doc:"pause the jobs of this scope"`
-	Members  map[string]string `json:"members,omitempty" kind:"pause" doc:"instead of jobs: start nothing on members with all of these tags"`
+	Members  map[string]string `json:"members,omitempty" kind:"scope or pause" doc:"tags of members. A scope's jobs run only on these; a pause starts nothing on them, instead of holding jobs"`
 	Missed   string            `json:"missed,omitempty" kind:"pause" enum:",skip,once,all" doc:"which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire"`
 
 	Capacity Amount `json:"capacity,omitempty" kind:"resource" doc:"how much of it the cluster has; 0 stops all jobs that use it"`
+
+	RunAs      Words  `json:"run_as,omitempty" kind:"scope" doc:"system users that its jobs may run as, the default first; or 'any': as the member allows. Required"`
+	Secrets    Words  `json:"secrets,omitempty" kind:"scope" doc:"secrets without a scope that its jobs may use"`
+	Admin      Words  `json:"admin,omitempty" kind:"scope" doc:"groups and email addresses that may also change its roles, receivers and tokens, and see its audit log; '*' is everyone who logs in"`
+	Write      Words  `json:"write,omitempty" kind:"scope" doc:"those that may also change its jobs, calendars, pauses and secrets"`
+	Run        Words  `json:"run,omitempty" kind:"scope" doc:"those that may also run and cancel its jobs"`
+	Read       Words  `json:"read,omitempty" kind:"scope" doc:"those that may see its jobs, executions, output, calendars and pauses"`
+	Notify     Words  `json:"notify,omitempty" kind:"scope" doc:"services to notify instead of the members', each 'NAME URL' or 'NAME URL KEY'"`
+	NotifyWhen Words  `json:"notify_when,omitempty" kind:"scope" doc:"default of its jobs' notify.when"`
+	OwnerEmail string `json:"owner_email,omitempty" kind:"scope" doc:"default of its jobs' owner_email"`
 }
 
 // NamedOf returns a definition that has only its kind and name.
 func NamedOf(kind, name string) Named {
 	of := map[string]string{kind: name}
-	return Named{Calendar: of[KindCalendar], Pause: of[KindPause], Resource: of[KindResource]}
+	return Named{Calendar: of[KindCalendar], Pause: of[KindPause], Resource: of[KindResource], Scope: of[KindScope]}
 }
 
 var namedColumns = columnsOf(reflect.TypeFor[Named]())
@@ -60,18 +72,20 @@ func (n Named) Kind() string {
 		return KindCalendar
 	case n.Resource != "":
 		return KindResource
+	case n.Pause == "" && n.Scope != "":
+		return KindScope
 	}
 	return KindPause
 }
 
 // Name returns the name, which is unique within its kind.
-func (n Named) Name() string { return cmp.Or(n.Calendar, n.Resource, n.Pause) }
+func (n Named) Name() string { return cmp.Or(n.Calendar, n.Resource, n.Pause, n.Scope) }
 
 // Problems returns all validation errors. It accepts the names of calendars that cfg lacks.
 func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
 	v := reflect.ValueOf(n)
 	for _, c := range namedColumns {
-		if kind := v.Type().Field(c.index).Tag.Get("kind"); kind != "" && kind != n.Kind() && !isEmpty(v.Field(c.index)) {
+		if kind := v.Type().Field(c.index).Tag.Get("kind"); kind != "" && !strings.Contains(kind, n.Kind()) && !isEmpty(v.Field(c.index)) {
 			all = append(all, orrery.Invalidf("%s: only a %s has this field; separate definitions with a line ---", c.name, kind))
 		}
 	}
@@ -84,6 +98,12 @@ func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
 			all = append(all, err)
 		}
 		return append(all, resource.Problems()...)
+	case KindScope:
+		scope, err := n.ToScope()
+		if err != nil {
+			all = append(all, err)
+		}
+		return append(all, scope.Problems()...)
 	}
 	pause, err := n.ToPause(cfg)
 	if err != nil {
@@ -97,7 +117,7 @@ func (n Named) Warnings(cfg orrery.ClusterConfig, now time.Time) []string {
 	switch n.Kind() {
 	case KindCalendar:
 		return n.ToCalendar().Warnings(orrery.DateOf(now, zoneOf(orrery.Job{}, cfg)))
-	case KindResource:
+	case KindResource, KindScope:
 		return nil
 	}
 	pause, _ := n.ToPause(cfg)
@@ -106,7 +126,7 @@ func (n Named) Warnings(cfg orrery.ClusterConfig, now time.Time) []string {
 
 // ToCalendar converts a calendar without validating it.
 func (n Named) ToCalendar() orrery.Calendar {
-	return orrery.Calendar{Name: n.Calendar, Description: n.Description, Dates: n.Dates}
+	return orrery.Calendar{Name: n.Calendar, Description: n.Description, Scope: n.Scope, Dates: n.Dates}
 }
 
 // ToPause converts a pause without validating it. The error is about a value that cannot be converted.
@@ -136,7 +156,7 @@ func (n Named) ToResource() (orrery.Resource, error) {
 
 // FromCalendar is the inverse of [Named.ToCalendar].
 func FromCalendar(c orrery.Calendar) Named {
-	return Named{Calendar: c.Name, Description: c.Description, Dates: c.Dates}
+	return Named{Calendar: c.Name, Description: c.Description, Scope: c.Scope, Dates: c.Dates}
 }
 
 // FromPause is the inverse of [Named.ToPause].
@@ -155,6 +175,9 @@ func (n Named) ToWire(cfg orrery.ClusterConfig) *orrerypb.Named {
 	case KindResource:
 		resource, _ := n.ToResource()
 		return wire.FromResource(resource)
+	case KindScope:
+		scope, _ := n.ToScope()
+		return wire.FromScope(scope)
 	}
 	pause, _ := n.ToPause(cfg)
 	return wire.FromPause(pause)
@@ -167,6 +190,8 @@ func FromNamed(n *orrerypb.Named) Named {
 		return FromCalendar(wire.ToCalendar(n))
 	case KindResource:
 		return Named{Resource: n.GetName(), Description: n.GetDescription(), Capacity: fromAmount(n.GetName(), n.GetCapacity())}
+	case KindScope:
+		return FromScope(wire.ToScope(n))
 	}
 	return FromPause(wire.ToPause(n))
 }
@@ -181,9 +206,9 @@ func WithNamed(cfg orrery.ClusterConfig, all []Named) orrery.ClusterConfig {
 	return cfg
 }
 
-// NamedView is a version of a calendar, pause or resource, and what it means now.
+// NamedView is a version of a definition, and what it means now.
 type NamedView struct {
-	Kind       string    `json:"kind" enum:"calendar,pause,resource"`
+	Kind       string    `json:"kind" enum:"calendar,pause,resource,scope"`
 	Name       string    `json:"name"`
 	Definition Named     `json:"definition"`
 	Version    uint64    `json:"version" doc:"also in the ETag; use it with If-Match"`

@@ -14,6 +14,7 @@ import (
 type Status struct {
 	Well     bool     `json:"well" doc:"there are no problems"`
 	Problems []string `json:"problems" doc:"problems that need attention, one sentence each, worst first"`
+	Warnings []string `json:"warnings,omitempty" doc:"what works, but is unsafe or will soon stop working"`
 	Member   string   `json:"member" doc:"source of this status: the leader, if reachable"`
 
 	ProblemKinds []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource" doc:"what each problem is about, in the same order; older releases send none"`
@@ -197,7 +198,8 @@ type Event struct {
 	At           time.Time  `json:"at" doc:"time by the leader's clock"`
 	Kind         string     `json:"kind"`
 	JobName      string     `json:"job_name,omitempty"`
-	Name         string     `json:"name,omitempty" doc:"calendar, pause, resource, or key of a booking"`
+	Scope        string     `json:"scope,omitempty"`
+	Name         string     `json:"name,omitempty" doc:"calendar, pause, resource, scope, or key of a booking"`
 	Version      uint64     `json:"version,omitempty"`
 	Execution    string     `json:"execution,omitempty"`
 	Slot         int        `json:"slot,omitempty"`
@@ -222,7 +224,7 @@ type Event struct {
 // FromEvent converts an event to its JSON form.
 func FromEvent(w *orrerypb.Event) Event {
 	e := Event{
-		Index: w.GetIndex(), At: wire.Time(w.GetAtNs()), Kind: w.GetKind(), JobName: w.GetJob(), Version: w.GetVersion(),
+		Index: w.GetIndex(), At: wire.Time(w.GetAtNs()), Kind: w.GetKind(), JobName: w.GetJob(), Scope: w.GetScope(), Version: w.GetVersion(),
 		Execution: FormatID(w.GetExecution()), NodeName: w.GetMember(), Reason: w.GetReason(),
 		Due: optionalTime(w.GetDueNs()), Next: optionalTime(w.GetNextNs()), SkippedTo: optionalTime(w.GetSkippedToNs()),
 		Parent: FormatID(w.GetParent()), Root: FormatID(w.GetRoot()), Late: w.GetLate(), For: Duration(w.GetForNs()), Count: w.GetCount(),

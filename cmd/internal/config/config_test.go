@@ -243,7 +243,7 @@ func TestProblems(t *testing.T) {
 		"dev of three":          {args: []string{"--dev", "--bootstrap-expect=3"}, want: []string{"bootstrap-expect 3: dev is a cluster of one"}},
 		"no token file":         {file: ok + "api-token-file: /nowhere\n", want: []string{"api-token-file: ", "/nowhere"}},
 		"an open door":          {file: ok + "http-addr: 10.0.0.1:80\n", want: []string{`http-addr: "10.0.0.1:80": without an API token, anyone who can reach this address`, "(orrery.yml:2:12)"}},
-		"a token, not its line": {file: ok + "api-token-file: " + pasted + "\n", want: []string{"api-token-file: " + pasted + ": token 1: expected name:scopes:hash"}},
+		"a token, not its line": {file: ok + "api-token-file: " + pasted + "\n", want: []string{"api-token-file: " + pasted + ": token 1: expected name:role:hash"}},
 		"a file without tokens": {file: ok + "api-token-file: /dev/null\n", want: []string{"api-token-file: /dev/null contains no token"}},
 		"tokens for nothing":    {args: []string{"--insecure", "--api-token=" + httpapi.TokenLine("a", "read", "x")}, want: []string{"insecure: API tokens do not protect", "set encrypt instead"}},
 		"a token of no text":    {file: ok + "api-token: '" + httpapi.TokenLine("a", "admin", "") + "'\n", want: []string{"that of an empty string"}},
@@ -252,7 +252,7 @@ func TestProblems(t *testing.T) {
 		"pages of everybody":    {file: ok + "cors-origin: '*'\n", want: []string{"cors-origin *: without an API token, any web page", "(orrery.yml:2:14)"}},
 		"a host with a port":    {file: ok + "http-hosts: [a.example:80]\n", want: []string{`http-hosts: "a.example:80": expected a host name without a port`}},
 		"dev of several":        {args: []string{"--dev", "--join=127.0.0.1:1"}, want: []string{"encrypt: missing: with dev, each agent creates its own key"}},
-		"a bad token":           {file: ok + "api-token: [ci:all:00, ci:run:00]\n", want: []string{`scope "all"`, "SHA-256"}},
+		"a bad token":           {file: ok + "api-token: [ci:all:00, ci:run:00]\n", want: []string{`role "all"`, "SHA-256"}},
 		"what wait does":        {file: ok + "stop: now\n", want: []string{`stop "now": expected leave, wait or end`}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,5 +1,5 @@
-// Package definition reads jobs, calendars, pauses and resources from YAML and JSON; package crontab below it converts crontabs. It
-// reports every error with its line and column. It does no I/O.
+// Package definition reads jobs, calendars, pauses, resources and scopes from YAML and JSON; package crontab below it converts
+// crontabs. It reports every error with its line and column. It does no I/O.
 //
 // Both formats go through one decoder, that of package yaml, whose values know their positions. Valid JSON
 // without unknown fields takes a shortcut through encoding/json. The fields and their validation are defined by
@@ -26,7 +26,7 @@ import (
 // Definition is a job or an [api.Named] as read from a text.
 type Definition struct {
 	Job   api.Job
-	Named *api.Named // set instead of Job for a calendar, pause or resource
+	Named *api.Named // set instead of Job for all other kinds
 	Source
 
 	Where   string  // file:line of its first field, if it comes from a file
@@ -247,13 +247,20 @@ func jobsOf(document *yaml.Value) (jobs []*yaml.Value, err error) {
 	return jobsOf(list)
 }
 
-// kindOf returns the kind of a calendar, pause or resource, or "" for any other value. With the key name it is a job, in which
-// these keys are unknown fields.
+// kindOf returns the kind of an [api.Named], or "" for any other value. With the key name it is a job, in which these
+// keys are unknown fields. The key scope defines one only if it is not that of something else.
 func kindOf(v *yaml.Value) string {
-	for _, kind := range api.NamedKinds {
-		if v != nil && v.Kind == yaml.Map && child(v, kind) != nil && child(v, "name") == nil {
+	has := func(key string) bool { return child(v, key) != nil }
+	if v == nil || v.Kind != yaml.Map || has("name") {
+		return ""
+	}
+	for _, kind := range []string{api.KindCalendar, api.KindPause, api.KindResource} {
+		if has(kind) {
 			return kind
 		}
+	}
+	if has(api.KindScope) && !slices.ContainsFunc(append([]string{"jobs", "prune", "prune_scope"}, typicalFields...), has) {
+		return api.KindScope
 	}
 	return ""
 }
@@ -271,7 +278,7 @@ func DecodeNamed(data []byte, kind, name string) (*Definition, error) {
 	return namedFromYAML(&documents[0], api.NamedOf(kind, name)), nil
 }
 
-// namedFromYAML decodes as much of a calendar, pause or resource as is valid, on top of n. Unknown fields are always errors:
+// namedFromYAML decodes as much of an [api.Named] as is valid, on top of n. Unknown fields are always errors:
 // if a misspelled jobs were ignored, the pause would hold all jobs.
 func namedFromYAML(v *yaml.Value, n api.Named) *Definition {
 	joinSchedules(v, false)
@@ -281,14 +288,17 @@ func namedFromYAML(v *yaml.Value, n api.Named) *Definition {
 		field.Suggestion = cmp.Or(namedSynonyms[strings.ToLower(field.Name)], field.Suggestion)
 		d.Errors = append(d.Errors, field.Err())
 	}
-	if n.Name() == "" && d.Errors == nil {
+	if (n.Name() == "" || n.Kind() != cmp.Or(kindOf(v), n.Kind()) && n.Kind() == api.KindScope) && d.Errors == nil {
 		d.Errors = []error{errorAt(v.Position, "%s: missing: expected its name, with the other fields below it at the same indentation", d.Kind())}
 	}
 	return d
 }
 
 // namedSynonyms is like synonyms, for an [api.Named].
-var namedSynonyms = map[string]string{"start": "from", "end": "until", "to": "until", "duration": "for", "tags": "members", "misfire": "missed", "holidays": "dates", "limit": "capacity", "size": "capacity"}
+var namedSynonyms = map[string]string{
+	"start": "from", "end": "until", "to": "until", "duration": "for", "tags": "members", "misfire": "missed", "holidays": "dates", "limit": "capacity", "size": "capacity",
+	"user": "run_as", "users": "run_as", "su": "run_as", "admins": "admin", "writers": "write", "readers": "read",
+}
 
 // fromYAML decodes as much of a definition as is valid.
 func fromYAML(v *yaml.Value) *Definition {
@@ -366,7 +376,7 @@ var typicalFields = []string{"schedule", "executor", "executor_config", "command
 
 // typicalField matches such a field in a text that cannot be parsed. Other tools nest command and needs, so these
 // count only at the top level.
-var typicalField = regexp.MustCompile(`(?m)^[\s{-]*["']?(?:schedule|executor|executor_config|parent_job|cron)["']?\s*:|^(?:- )?(?:command|needs|calendar|pause|resource)\s*:`)
+var typicalField = regexp.MustCompile(`(?m)^[\s{-]*["']?(?:schedule|executor|executor_config|parent_job|cron)["']?\s*:|^(?:- )?(?:command|needs|calendar|pause|resource|run_as)\s*:`)
 
 // LooksLikeJobs reports whether a file that [ParseFile] rejected was meant to define jobs; found is what ParseFile
 // returned. It is false for the configuration of another tool, such as .gitlab-ci.yml, and true for a job with every

@@ -19,7 +19,7 @@ func TestUnquotedDatesAndTimesMeanWhatTheySay(t *testing.T) {
 		"calendar: c\ndates:\n- 2027-05-06: Ascension":                   `"dates":["2027-05-06 Ascension"]`,
 		"calendar: 2027x\ndates:\n  2027-05-06: Ascension\n  12-25:":     `"dates":["12-25","2027-05-06 Ascension"]`,
 		"pause: p\nfrom: 2027-12-24\nuntil: 2027-12-27 07:00\njobs: 007": `"from":"2027-12-24T00:00:00","until":"2027-12-27T07:00:00","jobs":["007"]`,
-		`{"jobs": ["a"], "scope": "s", "pause": "p"}`:                    `{"pause":"p","jobs":["a"],"scope":"s"}`,
+		`{"jobs": ["a"], "scope": "s", "pause": "p"}`:                    `{"pause":"p","scope":"s","jobs":["a"]}`,
 		"name: j\nschedule: 0 2 * * *\ncommand: x\nfinish_by: 07:00":     `"finish_by":"07:00"`,
 		"name: j\nschedule: 0 2 * * *\ncommand: x\ndays: {only: 12-25}":  `"days":{"only":["12-25"]}`,
 	} {

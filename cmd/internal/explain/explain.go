@@ -90,7 +90,9 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 	child, unmet := wire.ToJob(view.GetRecord().GetJob()), ""
 	for _, need := range child.Needs {
 		latest, err := c.State.Executions(&orrerypb.ListExecutionsRequest{Job: need.Job, Real: true}, 1)
-		if err != nil {
+		if orrery.CodeOf(err) == orrery.NotFound { // it is of another scope
+			continue
+		} else if err != nil {
 			return api.Why{}, err
 		}
 		sentence := whyUnmet(need, latest)

@@ -37,7 +37,8 @@ import (
 
 // Options configure the API.
 type Options struct {
-	Tokens      []Token  // none: every caller has scope admin
+	Tokens      []Token  // none: every caller is admin, until a scope is defined
+	Scoped      bool     // see [API.SetScoped]
 	Hosts       []string // accepted host names in addition to those of members; see [CheckHost]
 	CORSOrigins []string // allowed origins of web pages; "*" is all, if there are tokens; none: only the API's own origin
 	MaxBody     int64    // bytes; 0 is 1 MiB
@@ -66,6 +67,8 @@ type API struct {
 	log     *slog.Logger
 	mux     *http.ServeMux
 	tokens  atomic.Pointer[[]Token]
+	scoped  atomic.Bool
+	known   knownTokens
 	hosts   atomic.Pointer[[]string]
 	proxies atomic.Pointer[[]netip.Prefix]
 	pages   atomic.Bool // the web interface is enabled
@@ -89,7 +92,7 @@ type API struct {
 	digests       *digests
 	hostWarnings  *rate.Limiter // limits log lines about rejected host names
 
-	ownOverview, leadersOverview *cached[api.Overview]
+	overviews overviews
 
 	rehearsals rehearsals
 	testRuns   semaphore
@@ -116,18 +119,19 @@ func New(b Backend, o Options) *API {
 		backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(), crossOrigin: http.NewCrossOriginProtection(),
 		rates: newRates(o.Rate, 2*o.Rate), guesses: newGuesses(), sessions: newSessions(o.Key), requests: make(semaphore, maxRequests), longLists: make(semaphore, maxLists),
 		yamlParsers: make(semaphore, maxLists), unverified: make(semaphore, maxUnverified), agenda: newAgenda(), rehearsals: newRehearsals(), testRuns: make(semaphore, maxTestRuns),
-		ownOverview: newCached[api.Overview](), leadersOverview: newCached[api.Overview](),
+		known:  knownTokens{used: map[uint64]bool{}},
 		active: activeCalls{calls: map[*call]context.CancelFunc{}}, shares: shares{open: map[string]int{}}, hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
 	}
 	a.digests = &digests{api: a}
 	a.document = sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) })
 	a.SetTokens(o.Tokens)
+	a.SetScoped(o.Scoped)
 	a.SetHosts(o.Hosts)
 	a.SetPages(o.Pages)
 	a.SetTrustedProxies(o.TrustedProxies)
 	for _, op := range operations {
 		if op.id == "metrics" && o.OpenMetrics {
-			op.scope = ScopeNone
+			op.needs = public
 		}
 		for _, pattern := range op.patterns() {
 			a.mux.Handle(op.method+" "+pattern, a.handle(op))
@@ -143,7 +147,7 @@ func New(b Backend, o Options) *API {
 
 // ServeHTTP handles requests from clients.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	for _, name := range []string{headerWho, headerScope} {
+	for _, name := range []string{headerCaller, headerWho, headerScope} {
 		r.Header.Del(name) // only members may send these
 	}
 	if a.isOpen() {
@@ -153,13 +157,13 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // isOpen reports whether the API needs no token. Otherwise only known callers learn the names and the troubles of members.
-func (a *API) isOpen() bool { return len(*a.tokens.Load()) == 0 }
+func (a *API) isOpen() bool { return len(*a.tokens.Load()) == 0 && !a.scoped.Load() }
 
 // Members handles requests forwarded by other members. It trusts their claims about the caller and must not
 // be reachable by anyone else.
 func (a *API) Members() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		a.serve(w, r.WithContext(withCaller(r.Context(), forwardedCaller(r))))
+		a.serve(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, forwardedCaller(r.Header))))
 	})
 }
 
@@ -198,10 +202,10 @@ func (a *API) handle(op operation) http.Handler {
 		c := &call{api: a, op: op, w: newResponseWriter(w, r), r: r, query: r.URL.Query()}
 		_ = parseParams(&c.params, c.query, r.Header) // flags and strings cannot be invalid
 		defer c.w.release()
-		if op.scope > ScopeRead {
+		err := a.admit(c)
+		if op.needs.role > orrery.RoleRead || orrery.CodeOf(err) == orrery.Forbidden {
 			defer func() { c.logAfter(time.Since(start)) }() // also if the connection is aborted
 		}
-		err := a.admit(c)
 		if err == nil {
 			defer a.track(c)()
 			err = c.checkRevoked(a.dispatch(c))
@@ -219,7 +223,7 @@ func (a *API) dispatch(c *call) error {
 	if a.opts.Out != nil && !c.op.standalone {
 		return a.opts.Out
 	}
-	if c.op.scope != ScopeNone && !c.who.forwarded {
+	if c.op.needs != public && !c.who.forwarded {
 		if !a.requests.tryAcquire() {
 			return c.overloaded("%s is already serving %d requests, the maximum: try another member or retry soon", a.self, maxRequests)
 		}
@@ -258,7 +262,7 @@ func (a *API) admit(c *call) error {
 	if err := identify(c); err != nil {
 		return err
 	}
-	if c.who.scope > ScopeNone && c.delivery == nil {
+	if c.who.name != "" && c.delivery == nil {
 		c.w.Header().Set(headerMember, a.self)
 	}
 	if err := a.rates.admit(c); err != nil {

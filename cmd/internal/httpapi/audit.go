@@ -36,17 +36,17 @@ func (c *call) auditBefore() error {
 	if c.op.body == bodyJob { // the handler records it, once it knows the job
 		return nil
 	}
-	return c.record(c.op.auditAction, c.r.PathValue("name")+c.r.PathValue("id"))
+	return c.record(c.op.auditAction, c.r.PathValue("name")+c.r.PathValue("id"), "")
 }
 
 // record adds a row to the audit log.
-func (c *call) record(action, about string) error {
+func (c *call) record(action, about, scope string) error {
 	ctx, cancel := c.r.Context(), func() {}
 	if withoutLeader[action] {
 		ctx, cancel = context.WithTimeout(ctx, auditTimeout)
 	}
 	defer cancel()
-	request := &orrerypb.Request{Body: &orrerypb.Request_Note{Note: &orrerypb.Note{Action: action, About: about}}}
+	request := &orrerypb.Request{Body: &orrerypb.Request_Note{Note: &orrerypb.Note{Action: action, About: about, Scope: scope}}}
 	if err := c.addIdentity("/note", request); err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (c *call) record(action, about string) error {
 	switch {
 	case orrery.CodeOf(err) == orrery.Conflict: // servers of an older release have no audit log
 		return nil
-	case err != nil && withoutLeader[action] && c.r.Context().Err() == nil:
+	case err != nil && orrery.CodeOf(err) != orrery.Forbidden && withoutLeader[action] && c.r.Context().Err() == nil:
 		c.warn("this may be missing from the audit log: " + err.Error())
 		return nil
 	}
@@ -64,7 +64,9 @@ func (c *call) record(action, about string) error {
 
 // author returns the caller as stored in the state.
 func (c *call) author() *orrerypb.Author {
-	return &orrerypb.Author{Who: c.who.name, From: cmp.Or(c.proxiedFrom(), hostOf(c.r.RemoteAddr)), Member: c.api.self, Admin: c.who.scope >= ScopeAdmin}
+	author := c.who.author()
+	author.From, author.Member = cmp.Or(c.proxiedFrom(), hostOf(c.r.RemoteAddr)), c.api.self
+	return author
 }
 
 // logBefore logs an action and its target before it runs.
@@ -104,6 +106,7 @@ func (a *API) logAudit(c *call, when string, more ...slog.Attr) {
 	attrs := append([]slog.Attr{
 		slog.String("who", c.who.name),
 		slog.String("from", cmp.Or(c.proxiedFrom(), c.r.RemoteAddr)),
+		slog.String("way", c.who.way),
 		slog.String("method", c.r.Method),
 		slog.String("path", c.r.URL.Path),
 		slog.String("request_id", c.params.Key),
@@ -151,6 +154,11 @@ func actionOf(r *orrerypb.Request) (action, on string) {
 		return store.PauseAction(b.Pause.GetPaused(), b.Pause.GetWrites()), ""
 	case *orrerypb.Request_Config:
 		return store.ActionSetConfig, ""
+	case *orrerypb.Request_WriteToken:
+		if token := b.WriteToken.GetCreate(); token != nil {
+			return store.ActionCreateToken, api.TokenName(token)
+		}
+		return store.ActionRevokeToken, cmp.Or(b.WriteToken.GetRevokeBy(), api.FormatID(b.WriteToken.GetRevoke()))
 	case *orrerypb.Request_PutSecret:
 		return store.ActionSetSecret, b.PutSecret.GetName()
 	case *orrerypb.Request_RemoveSecret:
@@ -161,7 +169,7 @@ func actionOf(r *orrerypb.Request) (action, on string) {
 
 type auditParams struct {
 	Job string `query:"job" doc:"only actions on this job"`
-	Who string `query:"who" doc:"only actions with the token of this name"`
+	Who string `query:"who" doc:"only actions of this person or token"`
 	createdParams
 	listParams
 }

@@ -100,7 +100,7 @@ func TestAuditLogFiltersAndPaging(t *testing.T) {
 
 func TestAuditLogNeedsAdmin(t *testing.T) {
 	w := newWorld(t, withTokens)
-	w.a.ask("GET", "/v1/audit", "", with("write")).want(403, "needs scope admin")
+	w.a.ask("GET", "/v1/audit", "", with("write")).want(403, "needs the role admin")
 }
 
 // of returns the relevant fields of the log lines that contain all parts.
@@ -216,9 +216,10 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"pause": true, "unpause": true, "pauseSchedule": true, "resumeSchedule": true, "setSecret": true, "removeSecret": true,
 		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true, "pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
 		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryExecution": true, "markDone": true,
+		"putScope": true, "deleteScope": true, "createToken": true, "revokeToken": true, "revokeTokens": true,
 		"book": true, // the booking has its author instead
 	}
-	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "recording": true, "planRestore": true} // privileged, but read-only
+	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "listTokens": true, "recording": true, "planRestore": true} // privileged, but read-only
 	for id, noted := range httpapi.AuditActions() {
 		if known := byChange[id] || reads[id]; known == (noted != "") {
 			t.Errorf("%s is noted as %q", id, noted)

@@ -7,7 +7,6 @@ import (
 	"crypto/subtle"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -17,68 +16,20 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
-// caller is the identity and the rights of a client.
-type caller struct {
-	name      string
-	scope     Scope
-	token     tokenHash // zero if no token is required
-	forwarded bool      // forwarded by another member, which has authenticated the caller
-
-	until time.Time // expiry of the session cookie; zero: authenticated otherwise
-}
-
-// Headers in which a forwarding member describes the caller.
-const (
-	headerWho   = "Orrery-Who"
-	headerScope = "Orrery-Scope"
-)
-
-type callerKey struct{}
-
-func withCaller(ctx context.Context, c caller) context.Context {
-	return context.WithValue(ctx, callerKey{}, c)
-}
-
-func forwardedCaller(r *http.Request) caller {
-	scope, _ := parseScope(r.Header.Get(headerScope)) // ScopeNone if invalid
-	return caller{name: r.Header.Get(headerWho), scope: scope, forwarded: true}
-}
-
-// identify authenticates and authorizes the caller.
-func (a *API) identify(c *call) (err error) {
-	who, known := c.r.Context().Value(callerKey{}).(caller)
-	tokens := *a.tokens.Load()
-	switch {
-	case known:
-	case c.op.scope == ScopeNone:
-		return nil
-	case len(tokens) == 0:
-		if err := a.sameSite(c.r); err != nil {
-			return err
-		}
-		who = caller{name: api.Anonymous, scope: ScopeAdmin}
-	default:
-		if who, err = a.authenticate(c, tokens); err != nil {
-			return err
-		}
-	}
-	c.who = who
-	if who.scope < c.op.scope {
-		return statusError(http.StatusForbidden, "%s %s needs scope %s; token %q has scope %s", c.r.Method, c.op.path, c.op.scope, who.name, who.scope)
-	}
-	return nil
-}
-
-// authenticate authenticates a request by its token or session cookie. The cookie takes precedence over a password
+// authenticate identifies a caller by its token or session cookie. The cookie takes precedence over a password
 // that the browser may have added automatically, since that may be meant for a proxy.
-func (a *API) authenticate(c *call, tokens []Token) (who caller, err error) {
+func (a *API) authenticate(c *call) (who caller, err error) {
+	if a.isOpen() {
+		return anonymous, a.sameSite(c.r)
+	}
 	presented, ambient := presentedToken(c.r)
 	if presented == "" || ambient {
-		if who = a.sessionCaller(c, tokens); who.name != "" {
-			return who, a.sameSite(c.r)
+		if who, err = a.sessionCaller(c); err != nil || who.name != "" {
+			return who, cmp.Or(err, a.sameSite(c.r))
 		}
 	}
 	if _, err := c.r.Cookie(cookieName(c.r)); err == nil && presented == "" {
@@ -87,25 +38,38 @@ func (a *API) authenticate(c *call, tokens []Token) (who caller, err error) {
 	if presented == "" {
 		return caller{}, c.challenge("no token: expected the header Authorization: Bearer <token>, or basic authentication with the token as password")
 	}
-	t, err := a.findToken(c, tokens, presented)
-	if err == nil && ambient {
+	if who, err = a.findToken(c, presented); err == nil && ambient {
 		err = a.sameSite(c.r)
 	}
-	return caller{name: t.Name, scope: t.Scope, token: t.hash}, err
+	return who, err
 }
 
-// findToken looks up the presented token.
-func (a *API) findToken(c *call, tokens []Token, presented string) (Token, error) {
+// findToken returns the caller that has a token of the configuration or of the state, or a login.
+func (a *API) findToken(c *call, presented string) (caller, error) {
 	hash := hashToken(presented)
 	if err := a.guesses.wait(c, hash); err != nil {
-		return Token{}, err
+		return caller{}, err
 	}
-	t, ok := matchToken(tokens, hash)
-	a.guesses.record(c.r, hash, ok)
-	if !ok {
-		return Token{}, c.challenge("this member does not know the token")
+	who, err := a.callerWith(c.r.Context(), hash)
+	if err != nil {
+		return who, err
 	}
-	return t, nil
+	a.guesses.record(c.r, hash, who.name != "")
+	switch {
+	case who.name == "":
+		return who, c.challenge("this member does not know the token")
+	case who.id != 0 && !time.Now().Before(who.expires):
+		return caller{}, c.challenge(fmt.Sprintf("the %s %q expired at %s", who.way, who.name, who.expires.UTC().Format(time.RFC3339)))
+	}
+	return who, nil
+}
+
+// callerWith is findToken without its checks. The result has no name if the token is unknown.
+func (a *API) callerWith(ctx context.Context, hash tokenHash) (caller, error) {
+	if t, ok := matchToken(*a.tokens.Load(), hash); ok {
+		return t.caller(), nil
+	}
+	return a.lookUp(ctx, hash, true)
 }
 
 // presentedToken returns the token of a request. Dkron's clients send it as the password of basic authentication;
@@ -139,28 +103,15 @@ func hostOf(address string) string {
 	return strings.Trim(address, "[]")
 }
 
-// Scope is a set of rights. Each scope includes those before it.
-type Scope uint8
-
-const (
-	ScopeNone  Scope = iota // available to everyone
-	ScopeRead               // see jobs, executions, members
-	ScopeRun                // run and cancel jobs
-	ScopeWrite              // change jobs
-	ScopeAdmin              // change the cluster
-)
-
-var scopeNames = []string{"none", "read", "run", "write", "admin"}
-
-func (s Scope) String() string { return scopeNames[s] }
-
-func parseScope(text string) (Scope, error) {
-	for i, name := range scopeNames {
-		if i > 0 && name == text {
-			return Scope(i), nil
-		}
+// parseTokenRole parses the role of a token, which may be that of a proxy.
+func parseTokenRole(text string) (role orrery.Role, proxy bool, err error) {
+	if text == api.RoleProxy {
+		return orrery.RoleAdmin, true, nil
 	}
-	return 0, orrery.Invalidf("scope %q: expected read, run, write or admin", text)
+	if role, err = orrery.ParseRole(text); err != nil {
+		err = orrery.Invalidf("role %q: expected read, run, write or admin; or ping or proxy", text)
+	}
+	return role, false, err
 }
 
 // tokenHash is the hash of a token.
@@ -168,27 +119,34 @@ type tokenHash [sha256.Size]byte
 
 func hashToken(token string) tokenHash { return sha256.Sum256([]byte(token)) }
 
-// Token is an accepted API token. Only its hash is stored.
+// HashOf returns the hash of a token, in hexadecimal.
+func HashOf(token string) string { return fmt.Sprintf("%x", hashToken(token)) }
+
+// Token is an API token of the member's configuration. Only its hash is stored.
 type Token struct {
 	Name  string
-	Scope Scope // the highest of its scopes
-	Ping  bool  // it is a key for pings, and has no scope
+	Role  orrery.Role // the highest of its roles, in the whole cluster
+	Proxy bool        // it may vouch for people
 	hash  tokenHash
 }
 
-// ParseToken reads name:scope+scope:sha256, with the hash of the token in hexadecimal.
+func (t Token) caller() caller {
+	return caller{name: t.Name, way: store.WayConfiguration, rights: everywhere(t.Role), proxy: t.Proxy, token: t.hash}
+}
+
+// ParseToken reads name:role+role:sha256, with the hash of the token in hexadecimal.
 func ParseToken(text string) (Token, error) {
 	parts := strings.Split(text, ":")
 	if len(parts) != 3 || parts[0] == "" {
-		return Token{}, orrery.Invalidf("expected name:scopes:hash, the line that orrery token create prints below the token")
+		return Token{}, orrery.Invalidf("expected name:role:hash, the line that orrery token create prints below the token")
 	}
-	t := Token{Name: parts[0], Ping: parts[1] == "ping"}
+	t := Token{Name: parts[0]}
 	for word := range strings.SplitSeq(parts[1], "+") {
-		scope, err := parseScope(word)
-		if err != nil && !t.Ping {
+		role, proxy, err := parseTokenRole(word)
+		if err != nil {
 			return Token{}, orrery.Invalidf("api token %q: %v", t.Name, err)
 		}
-		t.Scope = max(t.Scope, scope)
+		t.Role, t.Proxy = max(t.Role, role), t.Proxy || proxy
 	}
 	hash, err := hex.DecodeString(parts[2])
 	if err != nil || len(hash) != len(t.hash) {
@@ -201,12 +159,12 @@ func ParseToken(text string) (Token, error) {
 	return t, nil
 }
 
-// CheckTokens rejects two lines with the same hash but another name or scope: only one of them would apply.
+// CheckTokens rejects two lines with the same hash but another name or role: only one of them would apply.
 func CheckTokens(tokens []Token) error {
 	seen := map[tokenHash]Token{}
 	for _, t := range tokens {
 		if first, twice := seen[t.hash]; twice && first != t {
-			return orrery.Invalidf("api tokens %q (%s) and %q (%s) have the same hash: remove one, or create a separate token for it", first.Name, first.Scope, t.Name, t.Scope)
+			return orrery.Invalidf("api tokens %q (%s) and %q (%s) have the same hash: remove one, or create a separate token for it", first.Name, first.Role, t.Name, t.Role)
 		}
 		seen[t.hash] = t
 	}
@@ -214,9 +172,7 @@ func CheckTokens(tokens []Token) error {
 }
 
 // TokenLine returns the configuration line for a token, as read by ParseToken.
-func TokenLine(name, scopes, token string) string {
-	return fmt.Sprintf("%s:%s:%x", name, scopes, hashToken(token))
-}
+func TokenLine(name, roles, token string) string { return name + ":" + roles + ":" + HashOf(token) }
 
 // matchToken compares with all tokens in constant time.
 func matchToken(tokens []Token, presented tokenHash) (found Token, ok bool) {
@@ -226,50 +182,6 @@ func matchToken(tokens []Token, presented tokenHash) (found Token, ok bool) {
 		}
 	}
 	return found, ok
-}
-
-// A job's scope, unrelated to a token's, is its owner, such as a team or a repository. Applying a list never deletes
-// jobs of another scope; jobs without a scope count as one scope.
-
-// scopeOf returns the scope of an existing job.
-func scopeOf(v *orrerypb.JobView) string { return v.GetRecord().GetJob().GetMetadata()[api.ScopeKey] }
-
-// assignScope sets the scope of a job in a list: that of its definition, else that of the list, else that of the
-// existing job.
-func assignScope(job *orrery.Job, current *orrerypb.JobView, scope string) error {
-	declared, hasScope := job.Metadata[api.ScopeKey]
-	existing := scopeOf(current)
-	switch {
-	case hasScope && scope != "" && declared != scope:
-		return orrery.Invalidf("the job has scope %q, but the list has scope %q", declared, scope)
-	case !hasScope && scope != "" && existing != "" && existing != scope:
-		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, set metadata: {%s: %s} in its definition", existing, api.ScopeKey, scope)
-	case !hasScope && scope == "":
-		scope = existing
-	}
-	if hasScope || scope == "" {
-		return nil
-	}
-	job.Metadata = maps.Clone(job.Metadata)
-	if job.Metadata == nil {
-		job.Metadata = map[string]string{}
-	}
-	job.Metadata[api.ScopeKey] = scope
-	return nil
-}
-
-// checkScope rejects contradictory parameters. Pruning a scope has its own parameter because older servers,
-// which ignore scopes, would apply prune to all jobs.
-func checkScope(d api.Declaration) error {
-	switch {
-	case d.Prune && d.Scope != "":
-		return orrery.Invalidf("prune: only deletes jobs without a scope: use prune_scope to delete those of scope %q", d.Scope)
-	case d.PruneScope && d.Scope == "":
-		return orrery.Invalidf("prune_scope: scope is missing: expected the scope to prune")
-	case (d.Prune || d.PruneScope) && d.Jobs == nil:
-		return orrery.Invalidf("jobs: missing: prune would delete all jobs; expected the jobs to keep, or [] to delete all")
-	}
-	return nil
 }
 
 const (
@@ -375,15 +287,29 @@ func (a *API) track(c *call) (done func()) {
 	u.mu.Lock()
 	u.calls[c] = cancel
 	u.mu.Unlock()
-	if !c.stillAuthorized(*a.tokens.Load()) { // the tokens were replaced since the call was admitted
+	if !c.stillAuthorized() { // the tokens were replaced since the call was admitted
 		c.revoke(cancel)
 	}
-	stop := func() bool { return true }
-	if !c.who.until.IsZero() {
-		stop = time.AfterFunc(time.Until(c.who.until), func() { c.revoke(cancel) }).Stop
+	who, stop := c.who, func() bool { return true }
+	if end := earliest(who.until, who.expires); !end.IsZero() {
+		stop = time.AfterFunc(time.Until(end), func() { c.revoke(cancel) }).Stop
+	}
+	stopChecks := func() bool { return true }
+	if who.fromState() {
+		stopChecks = time.AfterFunc(rememberFor, func() { // few calls last that long
+			for a.keepsRights(ctx, who) {
+				select {
+				case <-time.After(rememberFor):
+				case <-ctx.Done():
+					return
+				}
+			}
+			c.revoke(cancel)
+		}).Stop
 	}
 	return func() {
 		stop()
+		stopChecks()
 		u.mu.Lock()
 		delete(u.calls, c)
 		u.mu.Unlock()
@@ -391,14 +317,50 @@ func (a *API) track(c *call) (done func()) {
 	}
 }
 
-// SetTokens replaces the accepted tokens. It may be called while requests are served, and ends those that
+// earliest returns the earlier of two times that are not zero.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// keepsRights reports whether the state still gives a caller all its rights, or cannot be asked.
+func (a *API) keepsRights(ctx context.Context, who caller) bool {
+	if !who.fromState() {
+		return true
+	}
+	grants, err := a.grantsOf(ctx, who)
+	if err != nil {
+		return orrery.CodeOf(err) != orrery.Forbidden
+	}
+	now := wire.ToRights(grants)
+	for scope, role := range who.rights {
+		if !now.May(role, scope) {
+			return false
+		}
+	}
+	return true
+}
+
+// SetTokens replaces the tokens of the configuration. It may be called while requests are served, and ends those that
 // the new tokens would not allow.
 func (a *API) SetTokens(tokens []Token) {
 	a.tokens.Store(&tokens)
+	a.endUnauthorized()
+}
+
+// SetScoped sets whether the cluster has defined a scope, so that nobody is anonymous. It is like SetTokens.
+func (a *API) SetScoped(scoped bool) {
+	a.scoped.Store(scoped)
+	a.endUnauthorized()
+}
+
+func (a *API) endUnauthorized() {
 	a.active.mu.Lock()
 	defer a.active.mu.Unlock()
 	for c, cancel := range a.active.calls {
-		if !c.stillAuthorized(tokens) {
+		if !c.stillAuthorized() {
 			c.revoke(cancel)
 		}
 	}
@@ -409,16 +371,16 @@ func (c *call) revoke(cancel context.CancelFunc) {
 	cancel()
 }
 
-// stillAuthorized reports whether the caller still has all the rights that it started with.
-func (c *call) stillAuthorized(tokens []Token) bool {
+// stillAuthorized reports whether the member's configuration still gives the caller the rights that it started with.
+func (c *call) stillAuthorized() bool {
 	switch {
-	case c.op.scope == ScopeNone || c.who.forwarded || c.delivery != nil:
+	case c.op.needs == public || c.who.forwarded:
 		return true
-	case c.who.token == tokenHash{}:
-		return len(tokens) == 0
+	case c.who.way == store.WayAnonymous:
+		return c.api.isOpen()
 	}
-	t, ok := matchToken(tokens, c.who.token)
-	return ok && t.Scope >= c.who.scope
+	t, ok := matchToken(*c.api.tokens.Load(), c.who.token)
+	return c.who.way != store.WayConfiguration || ok && t.Role >= c.who.rights[orrery.AllScopes]
 }
 
 // checkRevoked returns err, or status 401 if the call was cancelled because of its token.

@@ -11,12 +11,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
-func tokens(t *testing.T, lines ...string) []httpapi.Token {
+func tokens(t testing.TB, lines ...string) []httpapi.Token {
 	t.Helper()
 	list := make([]httpapi.Token, len(lines))
 	for i, line := range lines {
@@ -270,7 +271,7 @@ func TestPruningHasAScope(t *testing.T) {
 }
 
 // Tries each operation with each credential, on a server and on a member that has to forward.
-func TestScopeMatrix(t *testing.T) {
+func TestRolesOfTheConfiguration(t *testing.T) {
 	w := newWorld(t, withTokens)
 	from := 0
 	for _, op := range httpapi.Operations() {
@@ -279,18 +280,18 @@ func TestScopeMatrix(t *testing.T) {
 		}
 		for _, credential := range []struct {
 			token string
-			scope httpapi.Scope
+			role  orrery.Role
 		}{
-			{"", httpapi.ScopeNone}, {"wrong", httpapi.ScopeNone}, {secret + "read", httpapi.ScopeRead},
-			{secret + "run", httpapi.ScopeRun}, {secret + "write", httpapi.ScopeWrite}, {secret + "admin", httpapi.ScopeAdmin},
+			{"", orrery.RoleNone}, {"wrong", orrery.RoleNone}, {secret + "read", orrery.RoleRead},
+			{secret + "run", orrery.RoleRun}, {secret + "write", orrery.RoleWrite}, {secret + "admin", orrery.RoleAdmin},
 		} {
 			for _, m := range []*member{w.a, w.b} {
 				from++
 				code := m.begins(op, credential.token, fmt.Sprintf("192.0.%d.%d:1", from/250, from%250)) // each has its own allowance of guesses
 				let := code != http.StatusUnauthorized && code != http.StatusForbidden
-				want := credential.scope >= op.Scope
-				if let != want || !let && (code == http.StatusUnauthorized) != (credential.scope == httpapi.ScopeNone) {
-					t.Errorf("%s %s on %s with %q: %d, and it needs %s", op.Method, op.Path, m.name, credential.token, code, op.Scope)
+				want := op.Public || credential.role >= max(op.Role, orrery.RoleRead)
+				if let != want || !let && (code == http.StatusUnauthorized) != (credential.role == orrery.RoleNone) {
+					t.Errorf("%s %s on %s with %q: %d, and it needs %s", op.Method, op.Path, m.name, credential.token, code, op.Role)
 				}
 			}
 		}
@@ -308,6 +309,7 @@ func (m *member) begins(op httpapi.Operation, token, from string) int {
 	r.RemoteAddr, r.Host = from, "localhost"
 	r.Header.Set("Orrery-Scope", "admin") // only members may send these
 	r.Header.Set("Orrery-Who", "boss")
+	r.Header.Set("Orrery-Caller", `{"Way":"configuration","Rights":{"*":5}}`)
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
@@ -342,8 +344,8 @@ func (f *first) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// An operation without a scope is public, and one that changes something needs more than scope read.
-func TestEachOperationHasAScope(t *testing.T) {
+// An operation that is public is listed here, and one that changes something needs more than the role read.
+func TestEachOperationNeedsARole(t *testing.T) {
 	open := []string{"POST /v1/session", "DELETE /v1/session", "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /openapi.json", "GET /ui/"}
 	reads := []string{"POST /v1/jobs:plan", "POST /v1/rehearsal", "POST /v1/session", "DELETE /v1/session"}
 	for _, op := range httpapi.Operations() {
@@ -351,11 +353,11 @@ func TestEachOperationHasAScope(t *testing.T) {
 		if strings.HasPrefix(op.Path, "/ping/") {
 			continue
 		}
-		if (op.Scope == httpapi.ScopeNone) != slices.Contains(open, name) {
-			t.Errorf("%s needs %s: is that meant?", name, op.Scope)
+		if op.Public != slices.Contains(open, name) {
+			t.Errorf("%s needs %s: is that meant?", name, op.Role)
 		}
-		if changes := op.Method != http.MethodGet && !slices.Contains(reads, name); changes && op.Scope <= httpapi.ScopeRead {
-			t.Errorf("%s needs %s: a write needs more", name, op.Scope)
+		if changes := op.Method != http.MethodGet && !slices.Contains(reads, name); changes && op.Role <= orrery.RoleRead {
+			t.Errorf("%s needs %s: a write needs more", name, op.Role)
 		}
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/orrery-scheduler/orrery/store/storetest"
 )
 
-func withJobs(b *testing.B, n int) *world {
+func withJobs(b *testing.B, n int, more ...string) *world {
 	w := newWorld(b)
 	for from := 0; from < n; from += 1000 {
 		var jobs []string
 		for i := from; i < min(n, from+1000); i++ {
-			jobs = append(jobs, job(fmt.Sprintf("job-%06d", i), "/usr/local/bin/backup --all --quiet", `"owner":"somebody","tags":{"role":"web:1"},"metadata":{"team":"infra"}`, `"schedule":"0 30 4 * * *"`))
+			jobs = append(jobs, job(fmt.Sprintf("job-%06d", i), "/usr/local/bin/backup --all --quiet", append(more, `"owner":"somebody","tags":{"role":"web:1"},"metadata":{"team":"infra"}`, `"schedule":"0 30 4 * * *"`)...))
 		}
 		w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(jobs, ",")+"]").want(200, "")
 	}
@@ -34,6 +34,23 @@ func BenchmarkListJobs(b *testing.B) {
 				w.a.api.ServeHTTP(answer, httptest.NewRequest("GET", "http://127.0.0.1/v1/jobs"+query, nil))
 				if answer.Code != 200 {
 					b.Fatal(answer.Body)
+				}
+			}
+		})
+	}
+}
+
+// BenchmarkRights lists the same 10,000 jobs for a caller that sees everything, and so is not filtered, and for one
+// that has a role only in their scope.
+func BenchmarkRights(b *testing.B) {
+	w := &teams{world: withJobs(b, 10_000, `"scope":"shop"`)}
+	w.a.api.SetTokens(tokens(b, httpapi.TokenLine("boss", "admin", secret+"admin")))
+	w.apply("{scope: shop, run_as: any}")
+	for _, bench := range []struct{ name, token string }{{"unchecked", secret + "admin"}, {"checked", w.token("ci", "shop", "write").Token}} {
+		b.Run(bench.name, func(b *testing.B) {
+			for b.Loop() {
+				if answer := w.try(w.a, bench.token, "GET", "/v1/jobs", ""); answer.Header().Get("X-Total-Count") != "10000" {
+					b.Fatal(answer.Code)
 				}
 			}
 		})

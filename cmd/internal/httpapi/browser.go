@@ -47,9 +47,8 @@ func (a *API) checkLogin(c *call) error {
 	if err := c.decodeBody(&sent); err != nil {
 		return err
 	}
-	tokens := *a.tokens.Load()
-	if len(tokens) == 0 {
-		c.who = caller{name: api.Anonymous, scope: ScopeAdmin}
+	if a.isOpen() {
+		c.become(anonymous)
 		return nil
 	}
 	token := strings.TrimSpace(sent.Token)
@@ -59,30 +58,37 @@ func (a *API) checkLogin(c *call) error {
 	if line, err := ParseToken(token); err == nil {
 		return orrery.Invalidf("token: this is the configuration line of token %q: expected the token itself, also printed by orrery token create", line.Name)
 	}
-	t, err := a.findToken(c, tokens, token)
+	who, err := a.findToken(c, token)
 	if err != nil {
 		return err
 	}
-	c.who = caller{name: t.Name, scope: t.Scope, token: t.hash, until: time.Now().Add(sessionLifetime)}
+	who.until = earliest(time.Now().Add(sessionLifetime), who.expires)
+	c.become(who)
 	return nil
 }
 
 // session describes the caller.
 func (a *API) session(c *call) error {
 	c.w.Header().Set("Cache-Control", "no-store")
-	return c.json(http.StatusOK, api.Session{
-		Name: c.who.name, Scope: c.who.scope.String(), Tokens: !a.isOpen(),
-		Cookie: !c.who.until.IsZero(), ExpiresAt: c.who.until.UTC().Truncate(time.Second),
+	s := api.Session{
+		Name: c.who.name, Way: c.who.way, Tokens: !a.isOpen(),
+		Cookie: !c.who.until.IsZero(), ExpiresAt: earliest(c.who.until, c.who.expires).UTC().Truncate(time.Second),
 		Member: a.self, Clear: isPlaintext(c.r),
-	})
+	}
+	c.addRoles(&s)
+	return c.json(http.StatusOK, s)
 }
 
-// logOut deletes the cookie in the browser. A copy stays valid until it expires or the token is revoked.
+// logOut ends a login, and deletes the cookie in the browser. The copy of a token's cookie stays
+// valid until it expires or the token is revoked.
 func (a *API) logOut(c *call) error {
 	if err := a.sameSite(c.r); err != nil {
 		return err
 	}
-	c.who, _ = a.sessions.find(c.r, *a.tokens.Load())
+	c.who, _, _ = a.findSession(c.r)
+	if err := a.endLogin(c); err != nil {
+		return err
+	}
 	a.logSession(c, "log_out")
 	c.setCookie(&http.Cookie{Name: cookieName(c.r), HttpOnly: true, SameSite: http.SameSiteStrictMode, MaxAge: -1})
 	c.w.WriteHeader(http.StatusNoContent)
@@ -101,8 +107,8 @@ func isPlaintext(r *http.Request) bool {
 // sessionLifetime is the lifetime of a session: a working day. A request in its second half renews it.
 const sessionLifetime = 12 * time.Hour
 
-// sessions creates and verifies session cookies. A cookie contains the name of a token and an expiry time.
-// It is signed, together with the token's hash, with a key derived from the cluster's secret. So nothing is
+// sessions creates and verifies session cookies. A cookie contains an expiry time and the name of a token, or
+// the hash of one of the state. It is signed, together with the token's hash, with a key derived from the cluster's secret. So nothing is
 // stored, the cookie is valid on all members and revoking the token revokes it.
 type sessions struct{ key []byte }
 
@@ -124,7 +130,8 @@ const (
 	overTLS         = "s"
 	overPlaintext   = "c"
 	cookieSeparator = "."
-	cookieParts     = 4 // name, expiry, mark, signature
+	byHash          = ":" // before a hash in place of the name; names have no colon
+	cookieParts     = 4   // name, expiry, mark, signature
 )
 
 // create creates the cookie for a caller that presented a token. The Origin header shows whether the browser uses
@@ -140,7 +147,11 @@ func (s sessions) create(r *http.Request, who caller) *http.Cookie {
 // cookie sets no path, so the browser returns the cookie only to URLs next to the one that set it, even if
 // a proxy serves the API under a prefix.
 func (s sessions) cookie(r *http.Request, who caller, mark string) *http.Cookie {
-	text := strings.Join([]string{base64.RawURLEncoding.EncodeToString([]byte(who.name)), strconv.FormatInt(who.until.UnixMilli(), 10), mark}, cookieSeparator)
+	name := who.name
+	if who.id != 0 {
+		name = byHash + string(who.token[:])
+	}
+	text := strings.Join([]string{base64.RawURLEncoding.EncodeToString([]byte(name)), strconv.FormatInt(who.until.UnixMilli(), 10), mark}, cookieSeparator)
 	return &http.Cookie{
 		Name: cookieName(r), Value: text + cookieSeparator + s.sign(text, who.token),
 		MaxAge: int(time.Until(who.until).Round(time.Second).Seconds()), HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: mark == overTLS,
@@ -154,41 +165,47 @@ func (s sessions) sign(text string, token tokenHash) string {
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// find returns the caller identified by a valid session cookie, and a renewed cookie to send or nil.
-func (s sessions) find(r *http.Request, tokens []Token) (who caller, renewed *http.Cookie) {
-	cookie, err := r.Cookie(cookieName(r))
-	if err != nil {
-		return caller{}, nil
+// findSession returns the caller identified by a valid session cookie, and a renewed cookie to send or nil.
+func (a *API) findSession(r *http.Request) (who caller, renewed *http.Cookie, err error) {
+	cookie, none := r.Cookie(cookieName(r))
+	if none != nil || strings.Count(cookie.Value, cookieSeparator) != cookieParts-1 {
+		return who, nil, nil
 	}
 	parts := strings.Split(cookie.Value, cookieSeparator)
-	if len(parts) != cookieParts {
-		return caller{}, nil
-	}
 	name, _ := base64.RawURLEncoding.DecodeString(parts[0])
 	end, _ := strconv.ParseInt(parts[1], 10, 64)
 	text, until := strings.Join(parts[:cookieParts-1], cookieSeparator), time.UnixMilli(end)
-	for _, t := range tokens {
-		if t.Name == string(name) && hmac.Equal([]byte(parts[cookieParts-1]), []byte(s.sign(text, t.hash))) && time.Now().Before(until) {
-			who = caller{name: t.Name, scope: t.Scope, token: t.hash, until: until}
+	signedFor := func(token tokenHash) bool {
+		return hmac.Equal([]byte(parts[cookieParts-1]), []byte(a.sessions.sign(text, token))) && time.Now().Before(until)
+	}
+	if hash, ok := strings.CutPrefix(string(name), byHash); ok && len(hash) == len(who.token) && signedFor(tokenHash([]byte(hash))) {
+		who, err = a.lookUp(r.Context(), tokenHash([]byte(hash)), true)
+	}
+	for _, t := range *a.tokens.Load() {
+		if t.Name == string(name) && signedFor(t.hash) {
+			who = t.caller()
 		}
 	}
-	if who.name != "" && time.Until(until) < sessionLifetime/2 && path.Dir(r.URL.Path) == "/v1" { // same path as at login
-		who.until = time.Now().Add(sessionLifetime)
-		renewed = s.cookie(r, who, parts[2])
+	if who.name == "" {
+		return who, nil, err
 	}
-	return who, renewed
+	if who.until = until; time.Until(until) < sessionLifetime/2 && path.Dir(r.URL.Path) == "/v1" && !until.Equal(who.expires.Truncate(time.Millisecond)) { // same path as at login
+		who.until = earliest(time.Now().Add(sessionLifetime), who.expires)
+		renewed = a.sessions.cookie(r, who, parts[2])
+	}
+	return who, renewed, nil
 }
 
 // sessionCaller authenticates the caller by cookie. Without a valid one, the result has no name.
-func (a *API) sessionCaller(c *call, tokens []Token) caller {
-	who, renewed := a.sessions.find(c.r, tokens)
+func (a *API) sessionCaller(c *call) (caller, error) {
+	who, renewed, err := a.findSession(c.r)
 	if renewed != nil {
 		c.setCookie(renewed)
 	}
 	if who.name != "" {
 		c.w.Header().Set("Cache-Control", "private, no-cache") // caches handle Authorization correctly, but not cookies
 	}
-	return who
+	return who, err
 }
 
 func (c *call) setCookie(cookie *http.Cookie) {

@@ -63,7 +63,7 @@ func TestSessionHasTheRightsOfItsToken(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		m.page("GET", "/v1/jobs", "", cookie).want(200, "[]")
-		m.page("POST", "/v1/jobs", job("a", "true"), cookie).want(403, `token \"runner\" has scope run`)
+		m.page("POST", "/v1/jobs", job("a", "true"), cookie).want(403, `\"runner\" has run in *`)
 		m.page("POST", "/v1/jobs/a", "", cookie, "Origin: http://localhost:81").want(403, "another origin")
 		m.page("GET", "/v1/jobs", "", cookie, "Authorization: Basic cHJveHk6cGFzc3dvcmQ=").want(200, "[]") // a proxy's password
 		m.page("GET", "/v1/jobs", "", cookie, "Authorization: Bearer wrong").want(401, "does not know the token")
@@ -151,7 +151,7 @@ func TestLogin(t *testing.T) {
 	if r := w.a.page("POST", "/v1/session", login(""), "").want(200, `"tokens":false`); r.cookie() != "" {
 		t.Errorf("a cookie without a login: %v", r.header)
 	}
-	w.a.page("GET", "/v1/session", "", "").want(200, `"name":"anonymous","scope":"admin","tokens":false,"cookie":false`)
+	w.a.page("GET", "/v1/session", "", "").want(200, `"name":"anonymous","way":"anonymous","scope":"admin","roles":[{"scope":"*","role":"admin"}],"scopes":[],"tokens":false,"cookie":false`)
 }
 
 // The login is throttled like all other requests.

@@ -42,8 +42,8 @@ func (a *API) bulk(c *call) error {
 	switch {
 	case !known:
 		return orrery.Invalidf("action %q: expected run, enable, disable or delete", request.Action)
-	case request.Action != "run" && c.who.scope < ScopeWrite:
-		return statusError(http.StatusForbidden, "action %s needs scope %s; token %q has scope %s", request.Action, ScopeWrite, c.who.name, c.who.scope)
+	case request.Action != "run" && c.require(writeScope) != nil:
+		return orrery.Errorf(orrery.Forbidden, "action %s needs the role write; %s", request.Action, c.who.describe())
 	}
 	c.extendDeadline(bulkTimeout)
 	names, err := c.selectJobs(request)

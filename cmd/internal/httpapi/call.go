@@ -34,6 +34,7 @@ const (
 	headerFollow    = "X-Orrery-Follow"    // in an output: value of after or Last-Event-ID that continues this response
 	headerLine      = "X-Orrery-Line"      // in output records: number of the first line
 	headerOutcome   = "X-Orrery-Outcome"   // outcome of an awaited run
+	headerReadOnly  = "X-Orrery-Read-Only" // limits the caller to the role read, whatever its token
 	headerKey       = "Idempotency-Key"    // writes with the same key take effect once
 	headerIssued    = "X-Orrery-Issued"    // RFC 3339: when the write was first sent; equal in every retry
 )
@@ -98,7 +99,7 @@ func (c *call) addIdentity(part string, body *orrerypb.Request) error {
 		return orrery.Invalidf("%s of %d bytes: expected at most %d", headerKey, len(key), maxKey)
 	}
 	if key != "" {
-		body.RequestId = "api/" + c.who.name + "/" + key + part // keys of different clients are independent
+		body.RequestId = "api/" + c.who.key() + "/" + key + part // keys of different clients are independent
 	}
 	if issued := c.params.Issued; issued != "" {
 		at, err := time.Parse(time.RFC3339Nano, issued)

@@ -21,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // A job with a call trigger can be started by anyone who has its key, without an API token. The key permits nothing else,
@@ -50,12 +51,11 @@ type delivery struct {
 
 // identifyCaller is identify for the routes that also take the key of a job.
 func (a *API) identifyCaller(c *call) error {
-	h, tokens := c.r.Header, *a.tokens.Load()
+	h := c.r.Header
 	password, ambient := presentedToken(c.r)
-	_, isToken := matchToken(tokens, hashToken(password))
 	_, forwarded := c.r.Context().Value(callerKey{}).(caller)
 	mayHaveKey := cmp.Or(h.Get(headerGitHub), h.Get(headerStripe), h.Get(headerStandard)) != "" || password != "" && !ambient
-	if !mayHaveKey || isToken || forwarded || a.opts.Out != nil {
+	if !mayHaveKey || forwarded || a.opts.Out != nil || a.isToken(c, password) {
 		return a.identify(c)
 	}
 	// Signatures differ each time, so the job stands in for the token: its callers are not delayed until one is wrong.
@@ -68,7 +68,7 @@ func (a *API) identifyCaller(c *call) error {
 		return errCannotVerify
 	}
 	secrets := wire.ToJob(view.GetRecord().GetJob()).CallSecrets()
-	if secrets == nil && len(tokens) == 0 {
+	if secrets == nil && a.isOpen() {
 		return a.identify(c) // anyone may run it, and credentials are ignored
 	}
 	if secrets != nil {
@@ -80,6 +80,16 @@ func (a *API) identifyCaller(c *call) error {
 		return c.challenge("this member does not know the token or key, or the signature is wrong or older than five minutes")
 	}
 	return nil
+}
+
+// isToken reports whether a password is a token. Only one that looks like a token is worth asking the leader.
+func (a *API) isToken(c *call, password string) bool {
+	hash := hashToken(password)
+	if _, ok := matchToken(*a.tokens.Load(), hash); ok || password == "" || a.isOpen() {
+		return ok
+	}
+	who, _ := a.lookUp(c.r.Context(), hash, strings.HasPrefix(password, tokenPrefix))
+	return who.name != ""
 }
 
 // errCannotVerify hides the state of the cluster from unknown callers.
@@ -109,7 +119,8 @@ func (a *API) verifyCall(c *call, job *orrerypb.JobView, secrets []string, passw
 			return errCannotVerify
 		}
 		if id, ok := verify(key, c.r.Header, password, body, time.Now()); ok {
-			c.delivery, c.who = &delivery{job, body, id}, caller{name: "call:" + secret.GetName(), scope: ScopeRun}
+			c.delivery = &delivery{job, body, id}
+			c.become(caller{name: "call:" + secret.GetName(), way: store.WayKey, rights: everywhere(orrery.RoleRun)})
 		}
 	}
 	return nil

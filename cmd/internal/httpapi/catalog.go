@@ -15,13 +15,16 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// catalog is the settings of the cluster with its calendars, pauses and resources. Requests share its
+// catalog is the settings of the cluster with its named definitions, as one reader sees them. Requests share its
 // parts, which must not be modified.
 type catalog struct {
 	status  *orrerypb.Response
 	cfg     orrery.ClusterConfig // with the calendars
 	pauses  orrery.Pauses        // by name, including those that have ended
 	records map[namedKey]*orrerypb.NamedRecord
+
+	rights orrery.Rights        // of the reader
+	whole  orrery.ClusterConfig // cfg with the calendars of all scopes
 
 	capacities map[string]int64  // of the resources
 	unreadable map[string]string // by pause; these have no effect
@@ -39,9 +42,14 @@ func (a *API) latestCatalog(ctx context.Context) (catalog, error) {
 
 // catalogFrom reads a status, and the definitions only if they have changed since the last call.
 func (a *API) catalogFrom(ctx context.Context, read func(context.Context) (*orrerypb.Response, error)) (k catalog, err error) {
-	if k.status, err = read(ctx); err != nil {
-		return k, err
+	if k.status, err = read(ctx); err == nil {
+		k, err = a.wholeCatalog(asMember(ctx), k)
 	}
+	return k.shownTo(readerOf(ctx)), err
+}
+
+// wholeCatalog adds the settings and all definitions to a catalog that has a status.
+func (a *API) wholeCatalog(ctx context.Context, k catalog) (catalog, error) {
 	k.cfg = wire.ToConfig(k.status.GetConfig())
 	last := a.lastCatalog.Load()
 	if k.status.GetRevision() == 0 {
@@ -94,7 +102,7 @@ func (k catalog) schedule(v *orrerypb.JobView) (orrery.Job, *orrery.Schedule, er
 
 // pause returns a pause by name, or nil.
 func (k catalog) pause(name string) *orrery.PausePlan {
-	if i := slices.IndexFunc(k.pauses, func(p *orrery.PausePlan) bool { return p.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(k.pauses, func(p *orrery.PausePlan) bool { return p.Name == name && k.showsPause(p) }); i >= 0 {
 		return k.pauses[i]
 	}
 	return nil
@@ -105,11 +113,15 @@ func (k catalog) pause(name string) *orrery.PausePlan {
 func (k catalog) windows(pauses orrery.Pauses, from, to time.Time, limit int) (all []api.Window) {
 	namesJobs := func(x, y *orrery.PausePlan) int { return min(len(x.Jobs), 1) - min(len(y.Jobs), 1) }
 	for _, p := range slices.SortedStableFunc(slices.Values(pauses), namesJobs) {
+		whom := p.DescribeCovered()
+		if len(p.Jobs) > 0 && !k.rights.May(orrery.RoleRead, p.Scope) {
+			whom = "jobs of several scopes"
+		}
 		w, ok := p.Window(from)
 		for n := 0; n < limit && ok && (to.IsZero() || w.From.Before(to)); n++ {
 			all = append(all, api.Window{
 				Pause: p.Name, From: w.From.UTC(), Until: w.Until.UTC(), Active: w.Contains(time.Now()),
-				Whom: p.DescribeCovered(), By: k.records[namedKey{api.KindPause, p.Name}].GetAuthor().GetWho(),
+				Whom: whom, By: k.records[namedKey{api.KindPause, p.Name}].GetAuthor().GetWho(),
 			})
 			if w.Until.IsZero() {
 				break

@@ -31,7 +31,7 @@ func (a *API) showHealth(c *call) error {
 func (c *call) sendHealth(status int, h api.Health) error {
 	a := c.api
 	if !a.isOpen() && !c.who.forwarded {
-		if _, err := a.authenticate(c, *a.tokens.Load()); err == nil {
+		if _, err := a.authenticate(c); err == nil {
 			c.w.Header().Set(headerMember, a.self)
 		} else {
 			c.w.Header().Del("WWW-Authenticate")

@@ -144,7 +144,7 @@ func TestFailedDownloadIsAborted(t *testing.T) {
 	}
 }
 
-// Metrics need scope read, unless the options make them public.
+// Metrics need the role read, unless the options make them public.
 func TestMetrics(t *testing.T) {
 	for open, want := range map[bool]int{false: 401, true: 200} {
 		w := newWorld(t, withTokens, func(o *httpapi.Options) {
@@ -256,7 +256,7 @@ func TestTokens(t *testing.T) {
 			}
 		}
 	}
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), with("read")).want(403, `needs scope write; token "reader" has scope read`)
+	w.a.ask("POST", "/v1/jobs", job("a", "true"), with("read")).want(403, `needs the role write in some scope; "reader" has read in *`)
 	if r := w.a.ask("GET", "/v1/jobs", "").want(401, "no token"); r.header.Get("WWW-Authenticate") != "Bearer" {
 		t.Errorf("%v", r.header)
 	}
@@ -292,7 +292,7 @@ func TestTokensAsPasswords(t *testing.T) {
 	as := asPassword
 	w.a.ask("GET", "/v1/jobs", "", as("anybody", secret+"read")).want(200, "[]")
 	w.a.ask("GET", "/v1/jobs", "", as(secret+"read", "")).want(200, "[]")
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"read")).want(403, "needs scope write")
+	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"read")).want(403, "needs the role write")
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"write")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", "wrong")).want(401, "does not know the token")
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"write"), "Origin: https://evil.example").want(403, "another origin")

@@ -135,7 +135,7 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 	}
 	c.extendDeadline(bulkTimeout)
 	read := a.catalog
-	if c.op.scope > ScopeRead { // a write must be compared with the latest state
+	if c.op.needs.role > orrery.RoleRead { // a write must be compared with the latest state
 		read = a.latestCatalog
 	}
 	k, err := read(c.r.Context())
@@ -143,8 +143,8 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 		return nil, err
 	}
 	d := &planner{
-		api: a, ctx: c.r.Context(), catalog: k, version: k.status.GetVersion(),
-		now: time.Now(), next: q.Next, secrets: c.seesSecrets(), wanted: map[string]*listedJob{},
+		api: a, call: c, ctx: c.r.Context(), catalog: k, version: k.status.GetVersion(),
+		now: time.Now(), next: q.Next, wanted: map[string]*listedJob{},
 	}
 	if d.existing, err = c.existingJobs(); err != nil { // at least as new as the status
 		return nil, err
@@ -179,7 +179,7 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 			listed = append(listed, scheduledJob{name: name, dueJob: dueJob{scope: d.scope}})
 		}
 	}
-	if d.named, err = c.planNamed(k, d.cfg, d.definitions, listed); err != nil {
+	if d.named, err = c.planNamed(k, d.catalog, d.definitions, listed); err != nil {
 		return nil, err
 	}
 	if !d.waits {
@@ -193,7 +193,7 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 	if q.DryRun {
 		return d, nil
 	}
-	if c.op.scope > ScopeRead && writesPaused(k.status) && slices.ContainsFunc(d.changes, func(l *listedJob) bool { return d.decode(l).writes() }) {
+	if c.op.needs.role > orrery.RoleRead && writesPaused(k.status) && slices.ContainsFunc(d.changes, func(l *listedJob) bool { return d.decode(l).writes() }) {
 		return nil, errWritesPaused // before the first change
 	}
 	if d.knows != nil {
@@ -205,10 +205,10 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 // planner compares a list of jobs with the state.
 type planner struct {
 	api      *API
+	call     *call
 	ctx      context.Context // of the request
 	catalog                  // with the calendars of the list, once it is read
 	version  uint32          // of the state
-	secrets  bool            // the caller may see secrets
 	existing map[string]*existingJob
 	now      time.Time
 	next     int    // number of due times to return for each job
@@ -247,8 +247,8 @@ func (d *planner) add(read *definition.Definition) error {
 	switch d.listed++; {
 	case d.listed > maxJobs:
 		return tooManyJobs()
-	case read.Named != nil && len(d.definitions) == orrery.MaxCalendars+orrery.MaxPauses+orrery.MaxResources:
-		return orrery.Invalidf("more than %d calendars, pauses and resources, the maximum of a cluster", len(d.definitions))
+	case read.Named != nil && len(d.definitions) == orrery.MaxCalendars+orrery.MaxPauses+orrery.MaxResources+orrery.MaxScopes:
+		return orrery.Invalidf("more than %d calendars, pauses, resources and scopes, the maximum of a cluster", len(d.definitions))
 	case read.Named != nil:
 		d.definitions = append(d.definitions, read)
 	case read.Job.Days != nil:
@@ -262,7 +262,7 @@ func (d *planner) add(read *definition.Definition) error {
 // addDeferred validates the other definitions of the list, and then the jobs that may use its calendars.
 func (d *planner) addDeferred() (err error) {
 	var invalid []api.Mistake
-	d.catalog, invalid = d.with(d.definitions)
+	d.catalog, invalid = d.call.withNamed(d.catalog, d.definitions)
 	d.invalid = append(invalid, d.invalid...)
 	for _, l := range d.deferred {
 		if err := cmp.Or(d.ctx.Err(), d.addJob(l.source.Read(), int(l.position))); err != nil {
@@ -327,9 +327,9 @@ func (d *planner) listError(err error) error {
 	return nil
 }
 
-// checkOwners rejects a list with jobs that belong to another scope.
+// checkOwners rejects a list with jobs that belong to another scope, or do not fit theirs.
 func (d *planner) checkOwners() error {
-	if d.scope == "" {
+	if d.scope == "" && d.scopeNames() == nil {
 		return nil
 	}
 	var foreign []api.Mistake
@@ -339,9 +339,14 @@ func (d *planner) checkOwners() error {
 			return errClientGone
 		}
 		read := d.wanted[name].source.Read()
-		if err := assignScope(&orrery.Job{Metadata: read.Job.Metadata}, d.existing[name].view(), d.scope); err != nil {
+		job, _ := read.Job.ToDomain(d.cfg) // validated by add
+		err, about := assignScope(&job, d.existing[name].view(), d.scope, d.call.who.rights), "metadata "
+		if err == nil {
+			err, about = d.checkJob(job), ""
+		}
+		if err != nil {
 			code = cmp.Or(code, orrery.CodeOf(err))
-			if foreign = append(foreign, read.MistakeIn(name, "metadata ", err)); len(foreign) == maxListedErrors {
+			if foreign = append(foreign, read.MistakeIn(name, about, err)); len(foreign) == maxListedErrors {
 				foreign = append(foreign, notChecked)
 				break
 			}
@@ -397,8 +402,8 @@ func (d *planner) jobAfter(name string) (orrery.Job, bool) {
 
 func (d *planner) compare(read *definition.Definition, job orrery.Job) jobChange {
 	current := d.existing[job.Name].view()
-	_ = assignScope(&job, current, d.scope) // checked by checkOwners
-	wanted := compare(current, job, d.cfg, d.secrets)
+	_ = assignScope(&job, current, d.scope, d.call.who.rights) // checked by checkOwners
+	wanted := compare(current, job, d.cfg, d.call.seesSecrets(job.Scope()) && (current == nil || d.call.seesSecrets(scopeOf(current))))
 	wanted.source, wanted.tally = read.Source.Compact(), importedTally(&read.Job)
 	return wanted
 }
@@ -460,7 +465,7 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 	if !secrets {
 		shown := desired.Redacted()
 		if !reflect.DeepEqual(shown, desired) {
-			d.warnings = []string{"possible secrets are not compared without scope write: plan with such a token to see whether they change"}
+			d.warnings = []string{"possible secrets are not compared without the role write: plan with such a token to see whether they change"}
 		}
 		current, desired = current.Redacted(), shown
 	}

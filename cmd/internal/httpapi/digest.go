@@ -124,7 +124,7 @@ func (m *digestMaker) publish(ctx context.Context) {
 	current, all := m.next, m.changes
 	all.at = time.Now().UTC()
 	current.changes, current.next = all, &link{done: make(chan struct{})}
-	current.text = sync.OnceValue(func() string { return digestText(all, "") })
+	current.text = sync.OnceValue(func() string { return digestText(all, digestFilter{}) })
 	m.next, m.changes = current.next, newChanges()
 	m.changes.index = all.index
 	m.mu.Lock()
@@ -135,8 +135,18 @@ func (m *digestMaker) publish(ctx context.Context) {
 	close(current.done)
 }
 
-func digestText(c *changes, job string) string {
-	d := c.digest(job)
+// digestFilter selects the changes for one reader. The zero value selects all.
+type digestFilter struct {
+	job    string
+	rights orrery.Rights // nil: all scopes
+}
+
+func (f digestFilter) selects(j jobIn) bool {
+	return (f.job == "" || f.job == j.name) && (f.rights == nil || f.rights.May(orrery.RoleRead, j.scope))
+}
+
+func digestText(c *changes, f digestFilter) string {
+	d := c.digest(f)
 	if d == nil {
 		return ""
 	}
@@ -144,8 +154,8 @@ func digestText(c *changes, job string) string {
 }
 
 // read returns the text for a reader that has reached a completed link and the next link to wait for.
-func (l *link) read(job string) (text string, next *link) {
-	if next = l.next; !next.isDone() && job == "" {
+func (l *link) read(f digestFilter) (text string, next *link) {
+	if next = l.next; !next.isDone() && f.job == "" && f.rights == nil {
 		return l.text(), next
 	}
 	all := l.changes
@@ -155,7 +165,7 @@ func (l *link) read(job string) (text string, next *link) {
 			all.add(next.changes)
 		}
 	}
-	return digestText(all, job), next
+	return digestText(all, f), next
 }
 
 func (l *link) isDone() bool {
@@ -183,14 +193,19 @@ func (a *API) streamDigests(c *call, q eventParams) error {
 		return err
 	}
 	defer s.startHeartbeats()()
+	filter := digestFilter{job: q.Job}
+	if !c.sees(orrery.AllScopes) {
+		filter.rights = readerOf(c.r.Context()).rights
+	}
 	for {
 		select {
 		case <-at.done:
 		case <-c.r.Context().Done():
 			return nil
 		}
-		text, next := at.read(q.Job)
-		if text != "" && s.write(text) != nil {
+		text, next := at.read(filter)
+		mayHaveLostRights := at.changes.cluster || next != at.next
+		if mayHaveLostRights && !a.keepsRights(c.r.Context(), c.who) || text != "" && s.write(text) != nil {
 			return nil
 		}
 		at = next
@@ -210,13 +225,22 @@ const (
 type changes struct {
 	index      uint64
 	at         time.Time
-	jobs       map[string]*jobChanges
-	written    []string // jobs, in the order of their first change; same for executions
-	executions []api.ExecutionDigest
+	jobs       map[jobIn]*jobChanges
+	written    []jobIn // in the order of their first change; same for executions
+	executions []executionIn
 	positions  map[string]int // indexes in executions, by id
 	more       bool           // some changes are omitted
 	cluster    bool
 }
+
+// jobIn is a job in a scope, executionIn likewise.
+type (
+	jobIn       struct{ name, scope string }
+	executionIn struct {
+		api.ExecutionDigest
+		scope string
+	}
+)
 
 // jobChanges are the changes of a job and its executions.
 type jobChanges struct {
@@ -225,12 +249,12 @@ type jobChanges struct {
 }
 
 func newChanges() *changes {
-	return &changes{jobs: map[string]*jobChanges{}, positions: map[string]int{}}
+	return &changes{jobs: map[jobIn]*jobChanges{}, positions: map[string]int{}}
 }
 
 func (c *changes) empty() bool { return len(c.jobs) == 0 && !c.more && !c.cluster }
 
-func (c *changes) job(name string) *jobChanges {
+func (c *changes) job(name jobIn) *jobChanges {
 	job := c.jobs[name]
 	if job == nil {
 		job = &jobChanges{}
@@ -239,7 +263,7 @@ func (c *changes) job(name string) *jobChanges {
 	return job
 }
 
-func (c *changes) write(name string) {
+func (c *changes) write(name jobIn) {
 	if job := c.job(name); !job.written {
 		job.written = true
 		c.written = append(c.written, name)
@@ -247,7 +271,7 @@ func (c *changes) write(name string) {
 }
 
 // setState records the current state of an execution.
-func (c *changes) setState(x api.ExecutionDigest) {
+func (c *changes) setState(x executionIn) {
 	i, known := c.positions[x.Execution]
 	switch {
 	case known:
@@ -266,22 +290,22 @@ func (c *changes) setState(x api.ExecutionDigest) {
 // event adds an event.
 func (c *changes) event(e *orrerypb.Event) {
 	c.index = max(c.index, e.GetIndex())
-	state := ""
+	job, state := jobIn{e.GetJob(), e.GetScope()}, ""
 	switch e.GetKind() {
 	case store.EventJobPut, store.EventJobDeleted, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventHistoryCleared, store.EventJobHeld,
 		store.EventBooked, store.EventBookingCancelled:
-		c.write(e.GetJob())
+		c.write(job)
 	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised,
 		store.EventSecretSet, store.EventSecretRemoved, store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted,
-		store.EventResourcePut, store.EventResourceDeleted:
+		store.EventResourcePut, store.EventResourceDeleted, store.EventScopePut, store.EventScopeDeleted, store.EventTokensRevoked:
 		c.cluster = true
 	case store.EventExecutionCreated:
-		c.job(e.GetJob()).counts.Created++
+		c.job(job).counts.Created++
 		state = orrery.StateQueued.String()
 	case store.EventExecutionReady:
 		state = orrery.StateQueued.String()
 	case store.EventAttemptAssigned:
-		c.job(e.GetJob()).counts.Started++
+		c.job(job).counts.Started++
 		state = orrery.StateRunning.String()
 	case store.EventAttemptEnded, store.EventAttemptLost: // unless other parts run, another event follows
 		if !e.GetLate() {
@@ -293,15 +317,15 @@ func (c *changes) event(e *orrerypb.Event) {
 		state = orrery.StateCancelling.String()
 	case store.EventExecutionClosed, store.EventSkipped:
 		outcome := orrery.Outcome(e.GetOutcome())
-		c.job(e.GetJob()).close(outcome)
+		c.job(job).close(outcome)
 		state = outcome.String()
 	}
 	if state != "" {
-		c.job(e.GetJob())
-		c.setState(api.ExecutionDigest{
+		c.job(job)
+		c.setState(executionIn{api.ExecutionDigest{
 			Execution: strconv.FormatUint(e.GetExecution(), 10), JobName: e.GetJob(), State: state,
 			NodeName: e.GetMember(), Attempt: int(e.GetAttempt().GetN()),
-		})
+		}, job.scope})
 	}
 }
 
@@ -331,36 +355,30 @@ func (c *changes) add(later *changes) {
 	c.more, c.cluster = c.more || later.more, c.cluster || later.cluster
 }
 
-// digest returns the changes, or only those of a job if name is not "". It is nil if there are none.
-func (c *changes) digest(name string) *api.Digest {
+// digest returns the selected changes, or nil if there are none.
+func (c *changes) digest(f digestFilter) *api.Digest {
 	d := &api.Digest{Index: c.index, At: c.at, Jobs: []string{}, Executions: []api.ExecutionDigest{}, More: c.more, Cluster: c.cluster}
-	if job := c.jobs[name]; name != "" {
-		if job == nil {
-			if c.more || c.cluster {
-				return d
-			}
-			return nil
+	found := c.more || c.cluster
+	for job, changed := range c.jobs {
+		if f.selects(job) {
+			d.Counts.Add(changed.counts)
+			found = true
 		}
-		d.Counts = job.counts
-		if job.written {
-			d.Jobs = append(d.Jobs, name)
+	}
+	if !found {
+		return nil
+	}
+	for _, job := range c.written {
+		if f.selects(job) {
+			d.Jobs = append(d.Jobs, job.name)
 		}
-	} else {
-		for _, job := range c.jobs {
-			d.Counts.Add(job.counts)
-		}
-		d.Jobs = append(d.Jobs, c.written[:min(maxDigestItems, len(c.written))]...)
-		d.More = d.More || len(c.written) > maxDigestItems
 	}
 	for _, x := range c.executions {
-		if name != "" && x.JobName != name {
-			continue
+		if f.selects(jobIn{x.JobName, x.scope}) {
+			d.Executions = append(d.Executions, x.ExecutionDigest)
 		}
-		if len(d.Executions) == maxDigestItems {
-			d.More = true
-			break
-		}
-		d.Executions = append(d.Executions, x)
 	}
+	d.More = d.More || max(len(d.Jobs), len(d.Executions)) > maxDigestItems
+	d.Jobs, d.Executions = d.Jobs[:min(len(d.Jobs), maxDigestItems)], d.Executions[:min(len(d.Executions), maxDigestItems)]
 	return d
 }

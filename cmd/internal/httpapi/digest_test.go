@@ -79,16 +79,16 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 		for round := range 5 {
 			member.steps(1+round*20, 1+round*20+20)
 			<-quick.done
-			if one, _ := quick.read("job-3"); len(digestOfText(t, one).Executions) != 2 {
+			if one, _ := quick.read(digestFilter{job: "job-3"}); len(digestOfText(t, one).Executions) != 2 {
 				t.Errorf("of one job: %s", one)
 			}
-			text, next := quick.read("")
+			text, next := quick.read(digestFilter{})
 			if d := digestOfText(t, text); len(d.Executions) != 20 || d.More || d.Counts != (api.DigestCounts{Created: 20, Started: 20, Succeeded: 20}) {
 				t.Errorf("%+v", d)
 			}
 			quick = next
 		}
-		text, next := slow.read("")
+		text, next := slow.read(digestFilter{})
 		d := digestOfText(t, text)
 		if next != quick || len(d.Executions) != 100 || d.Counts.Succeeded != 100 || d.Index != 100 {
 			t.Errorf("%+v", d)
@@ -96,16 +96,16 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 		if want := (api.ExecutionDigest{Execution: "100", JobName: "job-0", State: "succeeded", NodeName: "h1", Attempt: 1}); d.Executions[99] != want {
 			t.Errorf("%+v, want %+v", d.Executions[99], want)
 		}
-		text, _ = slow.read("job-3")
+		text, _ = slow.read(digestFilter{job: "job-3"})
 		if d := digestOfText(t, text); len(d.Executions) != 10 || d.Counts.Created != 10 || d.Executions[0].Execution != "3" {
 			t.Errorf("of one job: %+v", d)
 		}
-		if text, _ = slow.read("other"); text != "" {
+		if text, _ = slow.read(digestFilter{job: "other"}); text != "" {
 			t.Errorf("for a job without changes: %q", text)
 		}
 		member.leader.Store("b")
 		<-quick.done
-		text, _ = quick.read("")
+		text, _ = quick.read(digestFilter{})
 		if d := digestOfText(t, text); !d.Cluster || d.Index != 100 {
 			t.Errorf("of another leader, after all that happened: %+v", d)
 		}
@@ -134,7 +134,7 @@ func TestDigestsAreFewAndShort(t *testing.T) {
 				t.Fatal("no digest")
 			}
 			took = append(took, time.Since(began))
-			text, next := at.read("")
+			text, next := at.read(digestFilter{})
 			at = next
 			return digestOfText(t, text)
 		}
@@ -186,7 +186,7 @@ func TestDigestOfEachEvent(t *testing.T) {
 		for kind := range strings.FieldsSeq(test.kinds) {
 			c := newChanges()
 			c.event(&orrerypb.Event{Index: 5, Kind: kind, Job: "a", Execution: 7, Outcome: uint32(test.outcome)})
-			d := c.digest("")
+			d := c.digest(digestFilter{})
 			var says []string
 			for _, x := range d.Executions {
 				says = append(says, x.State)
@@ -231,7 +231,7 @@ func TestDigestsAddUp(t *testing.T) {
 		}
 		first.add(later)
 		for _, job := range []string{"", "job-0", "job-1"} {
-			if diff := cmp.Diff(all.digest(job), first.digest(job)); diff != "" {
+			if diff := cmp.Diff(all.digest(digestFilter{job: job}), first.digest(digestFilter{job: job})); diff != "" {
 				t.Fatalf("of %q after %d of %d events (-at once +in turn):\n%s", job, split, events, diff)
 			}
 		}

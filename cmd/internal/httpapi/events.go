@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // BeginEvent is the data of the first event of a stream. The stream contains all events after the log index Index,
@@ -99,6 +100,7 @@ func (a *API) events(c *call, q eventParams) error {
 		return err
 	}
 	defer s.startHeartbeats()()
+	rights := readerOf(c.r.Context()).rights
 	for {
 		select {
 		case e, more := <-events:
@@ -106,7 +108,10 @@ func (a *API) events(c *call, q eventParams) error {
 				_ = s.send("lost", "", LostEvent{"the client read too slowly, or the state was replaced: reconnect and reload lists"})
 				return nil
 			}
-			if (q.Job == "" || e.GetJob() == q.Job) && (len(q.Kinds) == 0 || slices.Contains(q.Kinds, e.GetKind())) {
+			if changesRights(e) && !a.keepsRights(c.r.Context(), c.who) {
+				return nil
+			}
+			if store.ShowsEvent(rights, e) && (q.Job == "" || e.GetJob() == q.Job) && (len(q.Kinds) == 0 || slices.Contains(q.Kinds, e.GetKind())) {
 				if s.send("event", eventID(e), api.FromEvent(e)) != nil {
 					return nil
 				}
@@ -115,6 +120,11 @@ func (a *API) events(c *call, q eventParams) error {
 			return nil
 		}
 	}
+}
+
+// changesRights reports whether an event may end streams.
+func changesRights(e *orrerypb.Event) bool {
+	return e.GetKind() == store.EventScopePut || e.GetKind() == store.EventScopeDeleted || e.GetKind() == store.EventTokensRevoked
 }
 
 // eventStream writes server-sent events. The response starts with the first event, so earlier errors can

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/orrery-scheduler/orrery"
 )
 
 // Document is the OpenAPI document as a value.
@@ -30,7 +32,7 @@ func (a *API) Guessers() int {
 func AuditActions() map[string]string {
 	noted := map[string]string{}
 	for _, op := range operations {
-		if op.scope > ScopeRead {
+		if op.needs.role > orrery.RoleRead {
 			noted[op.id] = op.auditAction
 		}
 	}
@@ -39,14 +41,15 @@ func AuditActions() map[string]string {
 
 // Operation is a row of the table.
 type Operation struct {
-	Method, Path string
-	Scope        Scope
+	ID, Method, Path string
+	Role             orrery.Role
+	Public, Cluster  bool // it needs no token; it needs the role in the whole cluster
 }
 
 // Operations is the whole table.
 func Operations() (all []Operation) {
 	for _, op := range operations {
-		all = append(all, Operation{op.method, op.path, op.scope})
+		all = append(all, Operation{op.id, op.method, op.path, op.needs.role, op.needs == public, op.needs.reach == allScopes})
 	}
 	return all
 }
@@ -75,4 +78,9 @@ func Answering(h http.HandlerFunc) http.Handler {
 		h(a, r)
 		a.end()
 	})
+}
+
+// CreateLogin stores a login, as after a person has authenticated.
+func (a *API) CreateLogin(token, person string, groups []string, until time.Time) error {
+	return a.createLogin(&call{api: a, r: &http.Request{}}, hashToken(token), person, groups, until)
 }

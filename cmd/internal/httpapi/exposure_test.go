@@ -130,7 +130,7 @@ func TestTwoLinesForOneTokenAreRefused(t *testing.T) {
 	}
 	for other, ok := range map[httpapi.Token]bool{line("a", "read", "x"): true, line("a", "admin", "y"): true, line("a", "admin", "x"): false, line("b", "read", "x"): false} {
 		if err := httpapi.CheckTokens([]httpapi.Token{line("a", "read", "x"), other}); (err == nil) != ok {
-			t.Errorf("with %s (%s): %v", other.Name, other.Scope, err)
+			t.Errorf("with %s (%s): %v", other.Name, other.Role, err)
 		}
 	}
 }

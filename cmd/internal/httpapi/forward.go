@@ -113,8 +113,7 @@ func (a *API) getFrom(ctx context.Context, c *call, member, path string) (*http.
 
 // addCaller adds the caller and the required log index to a request to another member.
 func (a *API) addCaller(r *http.Request, c *call) {
-	r.Header.Set(headerWho, c.who.name)
-	r.Header.Set(headerScope, c.who.scope.String())
+	c.who.setHeaders(r.Header)
 	if index := freshnessOf(c.r.Context()).minIndex.Load(); index > 0 {
 		r.Header.Set(headerIndex, strconv.FormatUint(index, 10))
 	}
@@ -193,7 +192,8 @@ func (a *API) ask(ctx context.Context, body *orrerypb.Request) (*orrerypb.Respon
 		return a.askLeader(ctx, body)
 	}
 	response, err := a.send(ctx, body)
-	if response != nil && response.GetIndex() < max(h.minIndex.Load(), a.reportedIndex.Load()) {
+	mayLackToken := orrery.CodeOf(err) == orrery.Forbidden && a.backend.Leader() != ""
+	if response != nil && response.GetIndex() < max(h.minIndex.Load(), a.reportedIndex.Load()) || mayLackToken {
 		return a.askLeader(ctx, body)
 	}
 	Raise(&h.minIndex, response.GetIndex())
@@ -208,6 +208,9 @@ func (a *API) askWrite(ctx context.Context, body *orrerypb.Request) (*orrerypb.R
 	Raise(&freshnessOf(ctx).minIndex, index)
 	if body.GetConfig() != nil || body.GetPause() != nil || body.GetWriteNamed() != nil {
 		Raise(&a.settingsIndex, index)
+	}
+	if body.GetWriteToken() != nil || body.GetWriteNamed().GetNamed().GetKind() == api.KindScope {
+		a.known.forget()
 	}
 	return response, a.explainNoLeader(err)
 }
@@ -278,8 +281,11 @@ func leaderField(r *orrerypb.Request) (set func(bool)) {
 	return func(yes bool) { m.Mutable(which).Message().Set(field, protoreflect.ValueOfBool(yes)) }
 }
 
-// send sends a request to the Gateway once.
+// send sends a request to the Gateway once. Unless it has an author, it is that of the context's reader.
 func (a *API) send(ctx context.Context, body *orrerypb.Request) (*orrerypb.Response, error) {
+	if r := readerOf(ctx); r.author != nil && body.GetAuthor() == nil {
+		body = &orrerypb.Request{Body: body.GetBody(), Author: r.author, Role: uint32(r.role), Scope: r.within}
+	}
 	response, err := a.backend.Ask(ctx, body)
 	if err != nil {
 		return nil, orrery.Errorf(orrery.Unknown, "it may or may not have happened: %v", err)

@@ -98,7 +98,7 @@ func (c *call) stableSelection(filter string, find func() ([]string, error)) ([]
 		return nil, err
 	}
 	if !store.KnowsLists(status.GetVersion()) {
-		return c.api.selections.get(c.who.name+"/"+key, filter, find)
+		return c.api.selections.get(c.who.key()+"/"+key, filter, find)
 	}
 	names, err := find()
 	if err != nil {
@@ -291,16 +291,12 @@ func exceedsMessageSize(err error) bool {
 // jobBytes is the approximate size of a job in JSON.
 const jobBytes = 1 << 10
 
-// seesSecrets reports whether the caller sees possible secrets in definitions. Callers that may write jobs
-// do: they could print the values anyway, and they need them for comparisons.
-func (c *call) seesSecrets() bool { return c.who.scope >= ScopeWrite }
-
-// view returns the conversion of jobs for the caller.
-func (c *call) view() func(*orrerypb.JobView) api.Job {
-	if c.seesSecrets() {
-		return api.FromView
+// view converts a job for the caller.
+func (c *call) view(v *orrerypb.JobView) api.Job {
+	if c.seesSecrets(scopeOf(v)) {
+		return api.FromView(v)
 	}
-	return api.FromViewRedacted
+	return api.FromViewRedacted(v)
 }
 
 // encoder returns a function that encodes any of views: completely or, if names is set, only those fields.
@@ -309,9 +305,9 @@ func (c *call) encoder(names *string, views []*orrerypb.JobView) (func(b []byte,
 	if err != nil {
 		return nil, err
 	}
-	convert, now := c.view(), time.Now()
+	now := time.Now()
 	view := func(v *orrerypb.JobView) api.Job {
-		j := convert(v)
+		j := c.view(v)
 		j.PausedBy = k.pausedBy(j, now)
 		return j
 	}
@@ -325,7 +321,7 @@ func (c *call) encoder(names *string, views []*orrerypb.JobView) (func(b []byte,
 	runs, err := c.runsFor(fields, views)
 	return func(b []byte, v *orrerypb.JobView) []byte {
 		j, now := view(v), api.NowOf(v, runs[v.GetState().GetUid()])
-		if !c.seesSecrets() {
+		if !c.seesSecrets(scopeOf(v)) {
 			now = now.WithCommandOf(j)
 		}
 		return fields.Append(b, j, now)

@@ -123,7 +123,7 @@ func TestDigestIsBounded(t *testing.T) {
 		if c.more {
 			t.Fatalf("%d are too many", n)
 		}
-		c.setState(api.ExecutionDigest{Execution: fmt.Sprint(n)})
+		c.setState(executionIn{ExecutionDigest: api.ExecutionDigest{Execution: fmt.Sprint(n)}})
 	}
 	if !c.more || len(c.executions) != maxTrackedExecutions {
 		t.Errorf("%d are noted, more: %t", len(c.executions), c.more)
@@ -143,9 +143,9 @@ func TestDigestsAreJoined(t *testing.T) {
 	for n, more := range map[int]bool{maxDigestItems: false, maxDigestItems + 1: true} {
 		all := newChanges()
 		for i := range n {
-			all.write(fmt.Sprint(i))
+			all.write(jobIn{name: fmt.Sprint(i)})
 		}
-		if d := all.digest(""); d.More != more || len(d.Jobs) != maxDigestItems {
+		if d := all.digest(digestFilter{}); d.More != more || len(d.Jobs) != maxDigestItems {
 			t.Errorf("of %d jobs %d are listed; more: %t", n, len(d.Jobs), d.More)
 		}
 	}

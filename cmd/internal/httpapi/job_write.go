@@ -120,7 +120,8 @@ func (c *call) jobOfBody(k catalog) (job orrery.Job, tally *orrerypb.Tally, sour
 		c.warnAboutJob(job.Name, "created as a copy: job "+path+", named in the path, is unchanged")
 	}
 	keepEmptyConcurrency(body, &job)
-	return job, importedTally(j), source, nil
+	err = c.assignScope(&job, k)
+	return job, importedTally(j), source, err
 }
 
 // keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.

@@ -33,6 +33,15 @@ func (c *call) job(name string) (*orrerypb.JobView, error) {
 	return view, err
 }
 
+// seesJob reports whether the call may show the name of a job.
+func (c *call) seesJob(name string) bool {
+	if c.sees(orrery.AllScopes) {
+		return true
+	}
+	_, _, err := c.api.readJob(c.r.Context(), name)
+	return err == nil
+}
+
 // jobForWrite reads a job that is about to be changed. If this member does not know the job, it asks the
 // leader, whose state may be newer.
 func (c *call) jobForWrite(name string) (*orrerypb.JobView, error) {
@@ -100,7 +109,7 @@ func writtenView(job *orrerypb.Job, a *orrerypb.Answer) *orrerypb.JobView {
 // showJob responds with a job.
 func (c *call) showJob(status int, v *orrerypb.JobView) error {
 	c.w.Header().Set("ETag", versionTag(v))
-	job := c.view()(v)
+	job := c.view(v)
 	return c.jsonText(status, job.AppendJSON(make([]byte, 0, jobBytes)))
 }
 
@@ -196,14 +205,14 @@ const (
 
 func (c *call) listJobsRequest(f jobFilter) (*orrerypb.ListJobsRequest, error) {
 	req := &orrerypb.ListJobsRequest{
-		Query: f.Name, Metadata: f.Metadata, Labels: f.Labels, Search: strings.TrimSpace(f.Search), Masked: !c.seesSecrets(),
+		Query: f.Name, Metadata: f.Metadata, Labels: f.Labels, Search: strings.TrimSpace(f.Search), Masked: !c.seesAllSecrets(),
 		Owner: f.Owner, Executor: f.Executor, Running: f.Running, Status: f.Status,
 		Disabled: map[string]uint32{"true": onlyDisabled, "false": onlyEnabled}[f.Disabled],
 	}
 	for _, notes := range []map[string]string{req.Metadata, req.Labels} {
 		for name := range notes {
-			if !c.seesSecrets() && orrery.LooksSecret(name) {
-				return nil, statusError(http.StatusForbidden, "%q may be a secret: filtering by it needs scope %s", name, ScopeWrite)
+			if req.Masked && orrery.LooksSecret(name) {
+				return nil, statusError(http.StatusForbidden, "%q may be a secret: filtering by it needs the role write", name)
 			}
 		}
 	}
@@ -504,7 +513,7 @@ func (a *API) versions(c *call) error {
 	versions := make([]api.Version, len(records))
 	for i, record := range records {
 		job := wire.ToJob(record.GetJob())
-		if !c.seesSecrets() {
+		if !c.seesSecrets(job.Scope()) {
 			job = job.ForReaders()
 		}
 		versions[i] = api.Version{

@@ -27,7 +27,7 @@ const (
 	maxBody     = 1 << 20   // default of Options.MaxBody
 	maxBulkBody = 4 << 20   // a bulk request: twice the size of maxBulk names
 	maxList     = 256 << 20 // a list of jobs: a few hundred thousand
-	maxPlan     = 25 << 20  // a list of jobs from a caller without scope write
+	maxPlan     = 25 << 20  // a list of jobs from a caller without the role write
 )
 
 // headerTimeout limits the time to receive headers, writeTimeout the time to send a response. Streams and long
@@ -61,7 +61,7 @@ func (a *API) limit(c *call) error {
 		return nil
 	case bodyJobs:
 		limit = a.opts.MaxRestore
-		if !c.seesSecrets() {
+		if c.require(writeScope) != nil {
 			limit = min(limit, max(a.opts.MaxBody, maxPlan))
 		}
 	case bodyBulk:
@@ -234,7 +234,7 @@ func newRates(perSecond, burst int) *rates {
 
 // admit rejects a client that exceeds its rate. Clients are identified by token or address.
 func (t *rates) admit(c *call) error {
-	if t.perSecond <= 0 || c.who.forwarded || c.op.scope == ScopeNone {
+	if t.perSecond <= 0 || c.who.forwarded || c.op.needs == public {
 		return nil
 	}
 	client := c.who.name

@@ -19,13 +19,14 @@ import (
 // namedOperations returns the routes that all kinds of [api.Named] have in common.
 func namedOperations(kind string) []operation {
 	list, one, id := "/v1/"+kind+"s", "/v1/"+kind+"s/{name}", strings.ToUpper(kind[:1])+kind[1:]
+	changes := map[string]access{api.KindCalendar: writeScope, api.KindPause: writeScope, api.KindResource: writeCluster, api.KindScope: adminScope}[kind]
 	all := []operation{
-		{method: "GET", path: list, id: "list" + id + "s", summary: "list " + kind + "s", scope: ScopeRead, response: typeOf[[]api.NamedView](), common: prettyRead, handler: plain((*API).listNamed)},
-		{method: "GET", path: one, id: "show" + id, summary: "get a " + kind, scope: ScopeRead, response: typeOf[api.NamedView](), common: prettyRead, handler: plain((*API).getNamed)},
-		{method: "PUT", path: one, id: "put" + id, summary: "create or replace a " + kind + ", and report its effect on jobs", scope: ScopeWrite, body: bodyNamed, response: typeOf[api.Change](), common: conditionalWrite, handler: withParams((*API).putNamed)},
-		{method: "DELETE", path: one, id: "delete" + id, summary: "delete a " + kind + " that nothing refers to", scope: ScopeWrite, response: typeOf[api.NamedView](), common: conditionalWrite, handler: plain((*API).deleteNamed)},
-		{method: "GET", path: one + "/definition", id: "definitionOf" + id, summary: "a " + kind + " in YAML", scope: ScopeRead, media: "text/yaml", common: plainRead, handler: plain((*API).namedDefinition)},
-		{method: "GET", path: one + "/versions", id: "versionsOf" + id, summary: "the latest twenty versions of a " + kind + ", current one first", scope: ScopeRead, response: typeOf[[]api.NamedView](), common: prettyRead, handler: plain((*API).namedVersions)},
+		{method: "GET", path: list, id: "list" + id + "s", summary: "list " + kind + "s", needs: readScope, response: typeOf[[]api.NamedView](), common: prettyRead, handler: plain((*API).listNamed)},
+		{method: "GET", path: one, id: "show" + id, summary: "get a " + kind, needs: readScope, response: typeOf[api.NamedView](), common: prettyRead, handler: plain((*API).getNamed)},
+		{method: "PUT", path: one, id: "put" + id, summary: "create or replace a " + kind + ", and report its effect on jobs", needs: changes, body: bodyNamed, response: typeOf[api.Change](), common: conditionalWrite, handler: withParams((*API).putNamed)},
+		{method: "DELETE", path: one, id: "delete" + id, summary: "delete a " + kind + " that nothing refers to", needs: changes, response: typeOf[api.NamedView](), common: conditionalWrite, handler: plain((*API).deleteNamed)},
+		{method: "GET", path: one + "/definition", id: "definitionOf" + id, summary: "a " + kind + " in YAML", needs: readScope, media: "text/yaml", common: plainRead, handler: plain((*API).namedDefinition)},
+		{method: "GET", path: one + "/versions", id: "versionsOf" + id, summary: "the latest twenty versions of a " + kind + ", current one first", needs: readScope, response: typeOf[[]api.NamedView](), common: prettyRead, handler: plain((*API).namedVersions)},
 	}
 	for i := range all {
 		all[i].kind = kind
@@ -33,12 +34,16 @@ func namedOperations(kind string) []operation {
 	return all
 }
 
-// view describes a calendar, pause or resource.
+// view describes a definition.
 func (k catalog) view(v *orrerypb.NamedView) api.NamedView {
-	record, named, now := v.GetRecord(), v.GetRecord().GetNamed(), time.Now()
+	record, named, now := v.GetRecord(), k.redact(v.GetRecord().GetNamed()), time.Now()
 	view := api.NamedView{
 		Kind: named.GetKind(), Name: named.GetName(), Definition: api.FromNamed(named),
 		Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(),
+	}
+	if view.Kind == api.KindScope {
+		view.Text = api.DescribeScope(wire.ToScope(named))
+		return view
 	}
 	if view.Kind == api.KindPause {
 		if plan, err := orrery.ParsePause(wire.ToPause(named), k.cfg); err == nil { // a former version may name a deleted calendar
@@ -157,11 +162,11 @@ func (a *API) putNamed(c *call, q dryRunParams) error {
 	if err != nil {
 		return err
 	}
-	after, invalid := k.with([]*definition.Definition{read})
+	after, invalid := c.withNamed(k, []*definition.Definition{read})
 	if invalid != nil {
 		return &httpError{cause: orrery.Invalidf("%s", joinErrors(mistakeLines(invalid))), status: http.StatusBadRequest, mistakes: invalid}
 	}
-	changes, err := c.planNamed(k, after.cfg, []*definition.Definition{read}, nil)
+	changes, err := c.planNamed(k, after, []*definition.Definition{read}, nil)
 	if err != nil {
 		return err
 	}

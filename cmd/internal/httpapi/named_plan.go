@@ -6,26 +6,37 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// with validates definitions, and returns the catalog with their calendars and capacities.
-func (k catalog) with(all []*definition.Definition) (after catalog, invalid []api.Mistake) {
-	cfg, capacities := api.WithNamed(k.cfg, definitionsOf(all)), map[string]int64{}
+// withNamed validates definitions and assigns their scopes. It returns the catalog with their calendars, capacities
+// and scopes.
+func (c *call) withNamed(k catalog, all []*definition.Definition) (after catalog, invalid []api.Mistake) {
+	cfg, capacities, records := api.WithNamed(k.cfg, definitionsOf(all)), map[string]int64{}, map[namedKey]*orrerypb.NamedRecord{}
 	maps.Copy(capacities, k.capacities)
+	maps.Copy(records, k.records)
 	seen := map[namedKey]bool{}
 	for _, read := range all {
 		key, problems := namedKey{read.Named.Kind(), read.Name()}, read.Problems(cfg)
 		pause, _ := read.Named.ToPause(cfg)
 		if err := cfg.Calendars.Check(pause.Days); err != nil {
 			problems = append(problems, err)
+		}
+		if err := c.assignNamedScope(read.Named, k); err != nil {
+			problems = append(problems, err)
+		}
+		if _, err := notify.ParseScopeServices(read.Named.Notify); err != nil {
+			problems = append(problems, orrery.Invalidf("notify %v", err))
+		}
+		if key.kind == api.KindScope && problems == nil {
+			records[key] = &orrerypb.NamedRecord{Named: read.Named.ToWire(cfg)}
 		}
 		if resource, _ := read.Named.ToResource(); key.kind == api.KindResource {
 			capacities[key.name] = resource.Capacity
@@ -39,7 +50,7 @@ func (k catalog) with(all []*definition.Definition) (after catalog, invalid []ap
 		}
 		seen[key] = true
 	}
-	k.cfg, k.capacities = cfg, capacities
+	k.cfg, k.capacities, k.records = cfg, capacities, records
 	return k, invalid
 }
 
@@ -56,26 +67,26 @@ type namedChange struct {
 	named *orrerypb.Named
 }
 
-// planNamed compares valid definitions with the catalog, and returns their changes, calendars first. after has
-// their calendars; listed has the names and scopes of the jobs that are written with them.
-func (c *call) planNamed(k catalog, after orrery.ClusterConfig, all []*definition.Definition, listed []scheduledJob) (changes []namedChange, err error) {
+// planNamed compares valid definitions with the catalog, and returns their changes in the order of their kinds. after
+// has their calendars; listed has the names and scopes of the jobs that are written with them.
+func (c *call) planNamed(k, after catalog, all []*definition.Definition, listed []scheduledJob) (changes []namedChange, err error) {
 	var jobs []scheduledJob
 	for _, read := range all {
-		named := read.Named.ToWire(after)
-		view, current := catalog{cfg: after}.view(&orrerypb.NamedView{Record: &orrerypb.NamedRecord{Named: named}}), k.records[namedKey{named.Kind, named.Name}]
+		named := read.Named.ToWire(after.cfg)
+		view, current := catalog{cfg: after.cfg, rights: k.rights}.view(&orrerypb.NamedView{Record: &orrerypb.NamedRecord{Named: named}}), k.records[namedKey{named.Kind, named.Name}]
 		change := api.Change{
 			Kind: view.Kind, Name: view.Name, Action: api.ActionCreate, Version: current.GetVersion(),
 			ScheduleText: view.Text, Warnings: append(read.Warnings(), view.Warnings...),
 		}
 		if current != nil {
-			change.Action, change.Changes = api.ActionNone, api.FromNamed(current.GetNamed()).ChangesTo(view.Definition)
+			change.Action, change.Changes = api.ActionNone, api.FromNamed(k.redact(current.GetNamed())).ChangesTo(view.Definition)
 		}
 		for _, field := range change.Changes {
 			change.Action, change.Fields = api.ActionUpdate, append(change.Fields, field.Field)
 		}
 		if change.Action == api.ActionNone { // unlike the list, the catalog knows whether a pause was resumed
 			change.ScheduleText = k.view(&orrerypb.NamedView{Record: current}).Text
-		} else if jobs == nil && view.Kind != api.KindResource {
+		} else if jobs == nil && (view.Kind == api.KindCalendar || view.Kind == api.KindPause) {
 			if jobs, err = c.scheduledJobs(k); err != nil {
 				return nil, err
 			}
@@ -83,14 +94,16 @@ func (c *call) planNamed(k catalog, after orrery.ClusterConfig, all []*definitio
 		switch {
 		case change.Action == api.ActionNone:
 		case view.Kind == api.KindCalendar:
-			change.Moves, change.AllMoves = moves(c.r.Context(), jobs, view.Name, after.Calendars)
+			change.Moves, change.AllMoves = moves(c.r.Context(), jobs, view.Name, after.cfg.Calendars)
 		case view.Window != nil:
 			change.Warnings = append(change.Warnings, c.api.coversNothing(wire.ToPause(named), slices.Concat(jobs, listed))...)
 			change.Held = held(c.r.Context(), jobs, wire.ToPause(named), view.Window.From, cmp.Or(view.Window.Until, time.Now()))
 		}
 		changes = append(changes, namedChange{change, named})
 	}
-	slices.SortStableFunc(changes, func(x, y namedChange) int { return strings.Compare(x.Kind, y.Kind) })
+	slices.SortStableFunc(changes, func(x, y namedChange) int {
+		return slices.Index(api.NamedKinds, x.Kind) - slices.Index(api.NamedKinds, y.Kind)
+	})
 	return changes, nil
 }
 

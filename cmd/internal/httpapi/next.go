@@ -86,7 +86,7 @@ func (a *API) nextOfJob(c *call, q nextParams) error {
 	}
 	awaited := make([]*orrerypb.JobView, len(job.WaitFor))
 	for i, need := range job.WaitFor {
-		if awaited[i], err = c.job(need.Job); err != nil {
+		if awaited[i], _, err = a.readJob(asMember(c.r.Context()), need.Job); err != nil { // it may be of another scope
 			return err
 		}
 	}

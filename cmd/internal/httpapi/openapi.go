@@ -44,8 +44,8 @@ func document(version string) *huma.OpenAPI {
 		if op.takesCalls {
 			o.Responses["202"] = responseOf(operation{summary: "the call is booked", response: typeOf[api.Accepted]()}, schemas)
 		}
-		if op.scope > ScopeNone {
-			o.Security = []map[string][]string{{"token": {op.scope.String()}}, {"session": {op.scope.String()}}}
+		if op.needs != public {
+			o.Security = []map[string][]string{{"token": {op.needs.role.String()}}, {"session": {op.needs.role.String()}}}
 		}
 		if op.media == sse || op.media == "text/html" || strings.HasPrefix(op.path, "/debug/") { // a generated method could not use the response
 			o.Extensions = map[string]any{"x-internal": true}
@@ -175,7 +175,7 @@ func responseHeaders(op operation) map[string]*huma.Header {
 // bodyTypes has the bodies that their Go types describe.
 var bodyTypes = map[bodyKind]reflect.Type{
 	bodyConfig: typeOf[api.ClusterConfig](), bodySecret: typeOf[api.SecretValue](), bodyBulk: typeOf[api.Bulk](), bodyMove: typeOf[api.Moving](),
-	bodyLogin: typeOf[api.Login](), bodyNamed: typeOf[api.Named](), bodyBackfill: typeOf[api.Backfill](),
+	bodyLogin: typeOf[api.Login](), bodyNamed: typeOf[api.Named](), bodyBackfill: typeOf[api.Backfill](), bodyToken: typeOf[api.TokenRequest](),
 	bodyJob: typeOf[api.Job](), bodyJobs: typeOf[api.Declaration](), bodyOptionalJobs: typeOf[api.Declaration](),
 }
 
@@ -215,6 +215,9 @@ func operationParams(op operation) (all []*huma.Param) {
 	}
 	if op.handler.params != nil {
 		all = append(all, describeParams(op.handler.params)...)
+	}
+	if op.narrows() {
+		all = append(all, describeParams(typeOf[narrowParams]())...)
 	}
 	for _, common := range op.common {
 		all = append(all, describeParams(common)...)

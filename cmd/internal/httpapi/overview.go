@@ -3,10 +3,12 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -27,20 +29,44 @@ const (
 
 // overview returns the leader's overview if possible, like showStatus.
 func (a *API) overview(c *call) error {
-	find, from := a.buildOverview, a.ownOverview
+	find, from := a.buildOverview, a.self
 	if leader := a.backend.Leader(); leader != "" && !a.isLeader() && !c.who.forwarded {
-		find, from = func(c *call) api.Overview { return a.overviewOf(c, leader) }, a.leadersOverview
+		find, from = func(c *call) api.Overview { return a.overviewOf(c, leader) }, leader
 	}
-	o, err := from.get(c.r.Context(), func() api.Overview {
+	o, err := a.overviews.of(fmt.Sprint(from, readerOf(c.r.Context()).rights)).get(c.r.Context(), func() api.Overview {
 		ctx, cancel := context.WithTimeout(context.Background(), overviewTimeout) // other callers share the result, so it must outlive this request
 		defer cancel()
 		r, _ := http.NewRequestWithContext(ctx, http.MethodGet, "/v1/overview", nil)
-		return find(&call{api: a, r: r, who: caller{scope: ScopeRead}})
+		shared, who := &call{api: a, r: r}, c.who
+		who.forwarded = false // the leader may still ask members
+		shared.become(who)
+		return find(shared)
 	})
 	if err != nil {
 		return err
 	}
 	return c.json(http.StatusOK, o)
+}
+
+// overviews caches an overview for each member that it comes from and each set of rights: its sentences name jobs.
+type overviews struct {
+	mu    sync.Mutex
+	byKey map[string]*cached[api.Overview]
+}
+
+// maxOverviews is far more than the kinds of callers within a second.
+const maxOverviews = 256
+
+func (o *overviews) of(key string) *cached[api.Overview] {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.byKey[key] == nil {
+		if o.byKey == nil || len(o.byKey) == maxOverviews {
+			o.byKey = map[string]*cached[api.Overview]{}
+		}
+		o.byKey[key] = newCached[api.Overview]()
+	}
+	return o.byKey[key]
 }
 
 // overviewOf returns the overview of the leader, or this member's own if that fails.

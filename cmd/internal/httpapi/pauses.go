@@ -115,7 +115,7 @@ func (c *call) isRetry(part string) bool {
 
 // pausedBy returns the pause that holds a job now or at its next due time, or "".
 func (k catalog) pausedBy(j api.Job, now time.Time) string {
-	pauses := k.pauses.OfJob(j.Name, j.Metadata[api.ScopeKey])
+	pauses := k.pauses.OfJob(j.Name, j.InScope())
 	w, paused := pauses.At(now)
 	if !paused && j.Next.After(now) {
 		w, _ = pauses.At(j.Next)
@@ -205,7 +205,7 @@ func (c *call) skipDueTimes(verb string, window func(s *orrery.Schedule, skipped
 	if s := view.GetState(); s.GetNextNs() == 0 && s.GetBookings() == 0 && len(job.Triggers) == 0 {
 		return orrery.Errorf(orrery.Conflict, "job %q has no due time to skip: it is disabled, or runs only manually or after other jobs", job.Name)
 	}
-	p, earlier := orrery.Pause{Name: pauseName(verb, job.Name), Timezone: schedule.Zone().String(), Jobs: []string{job.Name}, Missed: orrery.MissedSkip}, orrery.PauseWindow{}
+	p, earlier := orrery.Pause{Name: pauseName(verb, job.Name), Timezone: schedule.Zone().String(), Jobs: []string{job.Name}, Scope: job.Scope(), Missed: orrery.MissedSkip}, orrery.PauseWindow{}
 	if plan := k.pause(p.Name); plan != nil {
 		if !slices.Equal(plan.Jobs, p.Jobs) || plan.Schedule != "" {
 			return orrery.Errorf(orrery.Conflict, "pause %q exists and has another purpose: rename or delete it first", p.Name)

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Jobs elsewhere report their runs at the paths of a self-hosted Healthchecks: /ping/KEY/JOB or /ping/UUID, and
@@ -94,20 +95,21 @@ func (a *API) sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (er
 
 // identifyPinger checks the key of a ping. Only the leader can check a UUID, but guesses are slowed down here.
 func (a *API) identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
-	tokens := *a.tokens.Load()
 	switch {
 	case p.UuidHash != "":
+		c.become(caller{way: store.WayKey, rights: everywhere(orrery.RolePing)})
 		return a.guesses.wait(c, hashToken(p.UuidHash))
 	case p.Name == "":
 		return orrery.Errorf(orrery.NotFound, "expected /ping/KEY/JOB or /ping/UUID")
 	case a.isOpen() && c.r.Header.Get("Sec-Fetch-Site") == "cross-site": // even a GET has effects
 		return statusError(http.StatusForbidden, "pages of other sites cannot ping a cluster without tokens")
 	case a.isOpen():
+		c.become(anonymous)
 		return a.sameSite(c.r)
 	}
-	t, err := a.findToken(c, tokens, key)
-	if err == nil && !t.Ping {
-		return statusError(http.StatusForbidden, "token %q is not for pings: addresses end up in logs, so the key must have the role ping and no other", t.Name)
+	who, err := a.findToken(c, key)
+	if c.become(who); err == nil && len(who.rights.Where(orrery.RoleRead)) > 0 {
+		return statusError(http.StatusForbidden, "token %q is not for pings: addresses end up in logs, so the key must have the role ping and no other", who.name)
 	}
 	return err
 }

@@ -20,7 +20,7 @@ const secretive = `{"name":"a","schedule":"@manually","executor":"shell",
 	"processors":{"log":{"forward":"true"}},"metadata":{"api_key":"s3cret","team":"x"},"labels":{"link":"https://me:s3cret@h/"},
 	"notify":{"after":{"url":"http://127.0.0.1:1/?k=s3cret","headers":{"Authorization":"Bearer s3cret"},"payload":"s3cret"}}}`
 
-// Calls every operation below scope write, including any that are added.
+// Calls every operation below the role write, including any that are added.
 func TestReadShowsNoSecret(t *testing.T) {
 	w := newWorld(t, withTokens)
 	with := func(token string) string { return "Authorization: Bearer " + secret + token }
@@ -52,7 +52,7 @@ func TestReadShowsNoSecret(t *testing.T) {
 		w.b.ask("POST", "/v1/jobs/a/run?wait=10s", "", with("run")).want(200, orrery.Redacted),
 	} {
 		if strings.Contains(r.body, hidden) {
-			t.Errorf("a caller with scope run gets %s", r.body)
+			t.Errorf("a caller with the role run gets %s", r.body)
 		}
 	}
 	for _, path := range []string{"/v1/jobs", "/v1/jobs?pretty", "/v1/jobs/a"} {
@@ -70,7 +70,7 @@ func TestEventsShowNoSecret(t *testing.T) {
 	}
 }
 
-// Applying an export that was made with scope read would overwrite every password.
+// Applying an export that was made with the role read would overwrite every password.
 func TestRedactedExportIsRejected(t *testing.T) {
 	w := newWorld(t, withTokens)
 	read, write := "Authorization: Bearer "+secret+"read", "Authorization: Bearer "+secret+"write"
@@ -102,7 +102,7 @@ func TestSecretsCannotBeGuessed(t *testing.T) {
 		t.Errorf("the plan does not say what it leaves out: %q", wrong.Warnings)
 	}
 	if got := plan(guess, write); got.Action != api.ActionUpdate {
-		t.Errorf("a caller with scope write gets %+v", got)
+		t.Errorf("a caller with the role write gets %+v", got)
 	}
 	if got := plan(strings.Replace(secretive, `"team":"x"`, `"team":"y"`, 1), read); got.Action != api.ActionUpdate {
 		t.Errorf("values that are not secret are not compared: %+v", got)

@@ -102,7 +102,8 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 			return order, err
 		}
 	}
-	k, err := a.catalog(c.r.Context())
+	all := &call{api: a, op: c.op, w: c.w, r: c.r.WithContext(asMember(c.r.Context()))} // the jobs of other scopes are load
+	k, err := a.catalog(all.r.Context())
 	if err != nil {
 		return order, err
 	}
@@ -118,11 +119,16 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 		return order, err
 	}
 	takes := cmp.Or(q.Takes, rehearse.DefaultDuration)
-	views, _, err := c.allJobs()
+	views, _, err := all.allJobs()
 	if err != nil {
 		return order, err
 	}
 	slices.SortFunc(views, func(a, b *orrerypb.JobView) int { return cmp.Compare(a.GetState().GetUid(), b.GetState().GetUid()) })
+	for _, v := range views {
+		if name := v.GetState().GetName(); !c.sees(scopeOf(v)) && slices.ContainsFunc(changes, func(d jobChange) bool { return d.name == name }) {
+			return order, orrery.Errorf(orrery.Conflict, "job %q: the name is taken, by one of another scope; choose another", name)
+		}
+	}
 	edited := len(changes)+len(named) > 0 || len(q.Without) > 0 || cmp.Or(q.Faults...) != ""
 	switch order.Suggest = q.Suggest; {
 	case order.Suggest && (edited || q.Score):
@@ -134,7 +140,7 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 		if edited {
 			return order, orrery.Invalidf("score: cannot be combined with changes, because the day has passed")
 		}
-		err = c.orderPast(&order, day, views, takes)
+		err = c.orderPast(all, &order, day, views, takes)
 		return order, err
 	}
 	for _, v := range views {
@@ -142,7 +148,8 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 			day.Jobs = append(day.Jobs, rehearse.JobOf(v))
 		}
 	}
-	if err := day.ReadBookings(views, c.ask); err != nil {
+	c.markLoad(day.Jobs)
+	if err := day.ReadBookings(views, all.ask); err != nil {
 		return order, err
 	}
 	if order.Day, err = day.Define(named); err != nil {
@@ -175,6 +182,13 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 	return order, nil
 }
 
+// markLoad marks the jobs that the caller may not see.
+func (c *call) markLoad(jobs []rehearse.Job) {
+	for i := range jobs {
+		jobs[i].Load = !c.sees(jobs[i].Scope())
+	}
+}
+
 // allowMoves sets the maximum delay of each job: from its metadata, or else from the last of the moves that matches
 // its name.
 func allowMoves(jobs []rehearse.Job, moves []string) error {
@@ -194,7 +208,9 @@ func allowMoves(jobs []rehearse.Job, moves []string) error {
 		}
 	}
 	for i := range jobs {
-		if err := jobs[i].ReadLater(); err != nil {
+		if jobs[i].Load {
+			jobs[i].Later = 0
+		} else if err := jobs[i].ReadLater(); err != nil {
 			return err
 		}
 	}
@@ -207,20 +223,22 @@ func allowMoves(jobs []rehearse.Job, moves []string) error {
 // maxScored is how many executions are read for a score, the latest first.
 const maxScored = 50_000
 
-// orderPast sets up the rehearsal of a past day, with the jobs as they were at its start.
-func (c *call) orderPast(order *worker.Order, day rehearse.Rehearsal, views []*orrerypb.JobView, takes time.Duration) error {
+// orderPast sets up the rehearsal of a past day, with the jobs as they were at its start. all reads those of
+// every scope.
+func (c *call) orderPast(all *call, order *worker.Order, day rehearse.Rehearsal, views []*orrerypb.JobView, takes time.Duration) error {
 	records, _, err := c.executions(&orrerypb.ListExecutionsRequest{FromNs: wire.Nanos(day.From)}, pageRange{end: maxScored})
 	if err != nil {
 		return err
 	}
 	history := rehearse.HistoryOf(records)
 	day.Jobs, err = history.JobsAt(day.From, views, func(name string) (*orrerypb.JobView, error) {
-		view, _, err := c.jobWithFormer(name)
+		view, _, err := all.jobWithFormer(name)
 		return view, err
 	})
 	for i := range day.Jobs {
 		day.Jobs[i].Takes = takes
 	}
+	c.markLoad(day.Jobs)
 	order.Day, order.Past = day, append([]rehearse.Past{}, history.Past...)
 	return err
 }

@@ -81,7 +81,7 @@ func (a *API) addResources(c *call, s *api.Status) error {
 	for _, m := range a.candidates() {
 		problems := reports[m.Member].WatchProblems
 		for _, job := range sortedKeys(problems) {
-			if len(s.Problems) < first+maxStatusItems {
+			if len(s.Problems) < first+maxStatusItems && c.seesJob(job) {
 				s.ProblemOf(api.KindJob, "a trigger of job %s has a problem on %s: %s", job, m.Member, problems[job])
 			}
 		}

@@ -41,7 +41,7 @@ func (a *API) restoreJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	r := restorer{call: c, cfg: k.cfg, wanted: map[string]*restoredJob{}}
+	r := restorer{call: c, cfg: k.cfg, scoped: k.status.GetScoped(), wanted: map[string]*restoredJob{}}
 	err = definition.EachElement(file, r.add)
 	switch {
 	case err == nil:
@@ -83,6 +83,7 @@ func canStore(job orrery.Job, tally *orrerypb.Tally) func(version uint32) bool {
 type restorer struct {
 	*call
 	cfg     orrery.ClusterConfig
+	scoped  bool // some scope is defined
 	wanted  map[string]*restoredJob
 	needs   int  // total over all jobs
 	tallies bool // some job has counters
@@ -195,7 +196,10 @@ func (r *restorer) write() {
 		var level []jobChange
 		for _, l := range some {
 			d, err := r.decode(l.element)
-			if err != nil { // the cluster has changed since add accepted the job
+			if err == nil && r.scoped {
+				err = assignScope(&d.job, current[d.name].view(), "", r.who.rights)
+			}
+			if err != nil {
 				r.fail(l.name, err)
 				continue
 			}
@@ -205,7 +209,7 @@ func (r *restorer) write() {
 			level = append(level, d)
 		}
 		errs := inSequence(ctx, level, func(ctx context.Context, d jobChange) error {
-			if unavailable != nil || !compare(current[d.name].view(), d.job, r.cfg, true).writes() {
+			if unavailable != nil || !compare(current[d.name].view(), d.job, r.cfg, true).writes() && r.seesSecrets(d.job.Scope()) {
 				return unavailable
 			}
 			put := &orrerypb.PutJobRequest{Job: wire.FromJob(d.job), Tally: d.tally}

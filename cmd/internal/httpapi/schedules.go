@@ -96,11 +96,11 @@ func (a *API) definition(c *call) error {
 	if err != nil {
 		return err
 	}
-	text, err := yaml.Marshal(c.view()(view).Definition())
+	text, err := yaml.Marshal(c.view(view).Definition())
 	if err != nil {
 		return err
 	}
-	if !c.seesSecrets() && strings.Contains(string(text), orrery.Redacted) {
+	if !c.seesSecrets(scopeOf(view)) && strings.Contains(string(text), orrery.Redacted) {
 		text = append([]byte(redactedComment), text...)
 	}
 	c.w.Header().Set("ETag", versionTag(view))

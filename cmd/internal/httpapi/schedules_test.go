@@ -68,7 +68,7 @@ func TestDefinitionOmitsDefaults(t *testing.T) {
 		t.Errorf("%s, version %s:\n%s\nwant\n%s", kind, got.header.Get("ETag"), got.body, want)
 	}
 	if got := w.a.ask("GET", "/v1/jobs/backup/definition", "", as("read")).want(200, "[redacted]"); strings.Contains(got.body, "x1y2z3") {
-		t.Errorf("a caller without scope write sees a secret:\n%s", got.body)
+		t.Errorf("a caller without the role write sees a secret:\n%s", got.body)
 	}
 	w.a.ask("GET", "/v1/jobs/none/definition", "", as("read")).want(404, "")
 }

@@ -52,7 +52,7 @@ func (a *API) setSecret(c *call) error {
 	if err != nil {
 		return err
 	}
-	put := &orrerypb.PutSecret{Name: name, Sealed: sealed, Admin: value.Admin}
+	put := &orrerypb.PutSecret{Name: name, Sealed: sealed, Admin: value.Admin, Scope: value.Scope}
 	if _, err := c.write("", &orrerypb.Request{Body: &orrerypb.Request_PutSecret{PutSecret: put}}); err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (c *call) secretValue(name string) (v api.SecretValue, err error) {
 // mayChangeSecret rejects changes of admin secrets by other callers. The state checks this again, since the
 // secret may have changed.
 func (c *call) mayChangeSecret(name string, admin bool) error {
-	if c.who.scope >= ScopeAdmin {
+	if c.require(adminCluster) == nil {
 		return nil
 	}
 	known, err := c.api.secrets(c.r.Context(), name)
@@ -85,7 +85,7 @@ func (c *call) mayChangeSecret(name string, admin bool) error {
 		return err
 	}
 	if admin || slices.ContainsFunc(known, (*orrerypb.SecretView).GetAdmin) {
-		return statusError(http.StatusForbidden, "secret %q is reserved for jobs written by admins and needs scope admin; token %q has scope %s", name, c.who.name, c.who.scope)
+		return orrery.Errorf(orrery.Forbidden, "secret %q is reserved for jobs written by admins and needs the role admin in the whole cluster; %s", name, c.who.describe())
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func (a *API) missingSecrets(job orrery.Job) (warnings []string) {
 }
 
 // checkSecrets rejects a list with jobs that refer to secrets that the caller may not use. The state checks this
-// again. Callers without scope write are exempt: they only plan the list.
+// again. Callers without the role write are exempt: they only plan the list.
 func (c *call) checkSecrets(changes []jobChange) error {
 	jobs := map[string][]jobChange{}
 	for _, d := range changes {
@@ -137,7 +137,7 @@ func (c *call) checkSecrets(changes []jobChange) error {
 			jobs[name] = append(jobs[name], d)
 		}
 	}
-	if len(jobs) == 0 || c.who.scope < ScopeWrite || c.who.scope >= ScopeAdmin {
+	if len(jobs) == 0 || c.require(writeScope) != nil || c.require(adminCluster) == nil {
 		return nil
 	}
 	secrets, err := c.api.secrets(c.r.Context(), slices.Sorted(maps.Keys(jobs))...)
@@ -148,7 +148,7 @@ func (c *call) checkSecrets(changes []jobChange) error {
 	for _, secret := range secrets {
 		for _, d := range jobs[secret.GetName()] {
 			if secret.GetAdmin() {
-				invalid = append(invalid, d.source.Mistake(d.name, orrery.Invalidf("secret %q is reserved for jobs written by admins: token %q has scope %s", secret.GetName(), c.who.name, c.who.scope)))
+				invalid = append(invalid, d.source.Mistake(d.name, orrery.Invalidf("secret %q is reserved for jobs written by admins: %s", secret.GetName(), c.who.describe())))
 			}
 		}
 	}

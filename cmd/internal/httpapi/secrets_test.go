@@ -72,10 +72,10 @@ func TestSecretsAreNeverReturned(t *testing.T) {
 func TestSecretScopes(t *testing.T) {
 	w := raisedWorld(t, withTokens, withVault)
 	write, admin := with("write"), with("admin")
-	w.a.ask("PUT", "/v1/secrets/root", `{"value":"x","admin":true}`, write).want(403, "needs scope admin")
+	w.a.ask("PUT", "/v1/secrets/root", `{"value":"x","admin":true}`, write).want(403, "needs the role admin")
 	w.a.ask("PUT", "/v1/secrets/root", `{"value":"x","admin":true}`, admin).want(200, "")
-	w.a.ask("PUT", "/v1/secrets/root", `{"value":"y"}`, write).want(403, "needs scope admin")
-	w.a.ask("DELETE", "/v1/secrets/root?force", "", write).want(403, "needs scope admin")
+	w.a.ask("PUT", "/v1/secrets/root", `{"value":"y"}`, write).want(403, "needs the role admin")
+	w.a.ask("DELETE", "/v1/secrets/root?force", "", write).want(403, "needs the role admin")
 	w.a.ask("PUT", "/v1/secrets/mine", `{"value":"x"}`, write).want(200, "") // regardless of other secrets
 	w.a.ask("POST", "/v1/jobs", referring("a", "root"), write).want(400, "admins")
 	w.a.ask("POST", "/v1/jobs", referring("a", "root"), admin).want(201, "")

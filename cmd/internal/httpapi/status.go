@@ -89,12 +89,12 @@ func (a *API) buildStatus(c *call, detailed bool) api.Status {
 	if s.Leader == "" {
 		s.Problem("%s knows no leader: %s", s.Member, standing.Waits)
 	}
-	if standing.Bugs != "" {
+	if standing.Bugs != "" && c.sees(orrery.AllScopes) { // they name jobs
 		s.Problem("%s", standing.Bugs)
 	}
 	a.addMembers(c, &s, standing.TooOld)
 	addFailed := func(c *call, s *api.Status) error { return a.addFailed(c, s, detailed) }
-	for _, part := range []func(*call, *api.Status) error{a.addCatalog, a.addResources, a.addNext, addFailed, a.addUnplaced, a.addStuck, a.addBothSides} {
+	for _, part := range []func(*call, *api.Status) error{a.addCatalog, a.addResources, a.addNext, addFailed, a.addUnplaced, a.addStuck, a.addBothSides, a.addScopes} {
 		if err := part(c, &s); err != nil {
 			s.JobsUnknown = true
 			if s.Leader != "" { // otherwise the reason was already reported
@@ -287,7 +287,7 @@ func (a *API) addCatalog(c *call, s *api.Status) error {
 		return err
 	}
 	now := time.Now()
-	s.SchedulePaused, s.WritesPaused, s.Pauses = k.status.GetPaused(), writesPaused(k.status), k.windows(k.pauses, now, now.Add(1), 1)
+	s.SchedulePaused, s.WritesPaused, s.Pauses = k.status.GetPaused(), writesPaused(k.status), k.windows(k.shownPauses(), now, now.Add(1), 1)
 	if s.SchedulePaused {
 		s.ProblemOf(api.KindPause, "the schedule is paused: run orrery resume to continue")
 	}

@@ -35,7 +35,7 @@ type testJobParams struct {
 // testJob runs the job in the body. The member that receives the request validates the job and chooses a member,
 // which runs it and streams the output.
 func (a *API) testJob(c *call, q testJobParams) error {
-	k, err := a.catalog(c.r.Context())
+	k, err := a.latestCatalog(c.r.Context()) // it confines the run
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,10 @@ func (a *API) testJob(c *call, q testJobParams) error {
 		return err
 	}
 	job = job.WithDefaults(cfg)
-	secrets, err := c.sealedSecrets(job)
+	if err := cmp.Or(c.who.rights.Check(orrery.RoleWrite, job.Scope()), k.checkJob(job)); err != nil {
+		return err
+	}
+	secrets, err := c.sealedSecrets(job, k.scope(job.Scope()))
 	if err != nil {
 		return err
 	}
@@ -97,7 +100,7 @@ func (c *call) admitTest(job orrery.Job, cfg orrery.ClusterConfig, member string
 		return "", orrery.Invalidf("member %q: expected an alive member that can run the job, such as %s", member, suited[0].Member)
 	}
 	c.params.Key = "" // a retry runs again, so it needs its own row
-	return member, c.record(c.op.auditAction, job.Name)
+	return member, c.record(c.op.auditAction, job.Name, job.Scope())
 }
 
 // checkOverlap refuses to test a job that forbids overlap while it has an open execution.
@@ -117,7 +120,7 @@ func (c *call) checkOverlap(job orrery.Job) error {
 
 // sealedSecrets returns the sealed secrets of a job, if the caller may use them. As in any run, a secret that is not
 // set fails the attempt.
-func (c *call) sealedSecrets(job orrery.Job) (map[string][]byte, error) {
+func (c *call) sealedSecrets(job orrery.Job, scope *orrery.Scope) (map[string][]byte, error) {
 	names := job.SecretNames()
 	if len(names) == 0 {
 		return nil, nil
@@ -129,8 +132,10 @@ func (c *call) sealedSecrets(job orrery.Job) (map[string][]byte, error) {
 	sealed := map[string][]byte{}
 	for _, secret := range response.GetSecrets() {
 		switch {
-		case secret.GetAdmin() && c.who.scope < ScopeAdmin:
-			return nil, orrery.Invalidf("secret %q is reserved for jobs written by admins: token %q has scope %s", secret.GetName(), c.who.name, c.who.scope)
+		case !orrery.MayUseSecret(job.Scope(), scope, secret.GetName(), secret.GetScope()):
+			return nil, orrery.Invalidf("secret %q is not for this job: expected a secret of the job's scope, or one that the scope lists in secrets", secret.GetName())
+		case secret.GetAdmin() && c.require(adminCluster) != nil:
+			return nil, orrery.Invalidf("secret %q is reserved for jobs written by admins: %s", secret.GetName(), c.who.describe())
 		case len(secret.GetSealed()) == 0:
 			return nil, orrery.Errorf(orrery.Unavailable, "the leader runs an older release that cannot test jobs with secrets: upgrade the cluster first")
 		}

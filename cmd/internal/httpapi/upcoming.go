@@ -50,7 +50,7 @@ type upcomingParams struct {
 func (c *call) upcomingPeriod(q upcomingParams, now time.Time) (period, error) {
 	p := period{
 		from: cmp.Or(q.From.Time, now).UTC().Truncate(time.Minute), to: q.To.UTC(), step: cmp.Or(q.Step, 5*time.Minute),
-		job: q.Job, search: strings.TrimSpace(q.Search), masked: !c.seesSecrets(), fold: q.Fold, names: q.Names,
+		job: q.Job, search: strings.TrimSpace(q.Search), masked: !c.seesAllSecrets(), fold: q.Fold, names: q.Names,
 	}
 	if q.To.IsZero() {
 		p.to = p.from.Add(24 * time.Hour)
@@ -106,7 +106,7 @@ type scheduledJob struct {
 // scheduledJobs returns the jobs that calendars and pauses can affect, by name. Jobs with equal schedules share them.
 func (c *call) scheduledJobs(of catalog) ([]scheduledJob, error) {
 	k := c.api.agenda
-	enabled, err := k.lockAndList(c, of.cfg, period{})
+	enabled, err := k.lockAndList(c, of.whole, period{})
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (a *API) upcoming(c *call, q upcomingParams) error {
 		return err
 	}
 	k := a.agenda
-	enabled, err := k.lockAndList(c, of.cfg, p)
+	enabled, err := k.lockAndList(c, of.whole, p)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (a *API) upcoming(c *call, q upcomingParams) error {
 	if err != nil {
 		return err
 	}
-	answer.Paused, answer.Holidays, answer.Pauses = of.status.GetPaused(), of.holidays(p.from, p.to), of.windows(of.pauses, p.from, p.to, maxWindows)
+	answer.Paused, answer.Holidays, answer.Pauses = of.status.GetPaused(), of.holidays(p.from, p.to), of.windows(of.shownPauses(), p.from, p.to, maxWindows)
 	return c.json(http.StatusOK, answer)
 }
 
@@ -180,7 +180,7 @@ func (k *agenda) lockAndList(c *call, cfg orrery.ClusterConfig, p period) ([]*or
 		k.lock.release()
 		return nil, err
 	}
-	if p.job == "" && p.search == "" {
+	if p.job == "" && p.search == "" && c.sees(orrery.AllScopes) {
 		k.prune(enabled)
 	}
 	return enabled, nil
@@ -539,7 +539,7 @@ func (a *API) crowd(c *call, q scheduleParams) error {
 		return c.json(http.StatusOK, api.Crowd{})
 	}
 	k := a.agenda
-	enabled, err := k.lockAndList(c, draft.cfg, period{})
+	enabled, err := k.lockAndList(c, draft.whole, period{})
 	if err != nil {
 		return err
 	}

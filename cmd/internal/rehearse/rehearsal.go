@@ -74,6 +74,8 @@ type Job struct {
 	Booked []time.Time // the times of its bookings that wait
 
 	Later time.Duration // the maximum delay for Suggest
+
+	Load bool // it takes slots and resources, but no report counts or names it
 }
 
 // known reports whether the job's duration is known from its own runs.

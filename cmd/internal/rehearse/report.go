@@ -131,7 +131,7 @@ func (s *stats) report() *Report {
 				j.Overdue++
 			}
 		}
-		if j.Runs+j.Overdue == 0 {
+		if j.Runs+j.Overdue == 0 || j.Load {
 			continue
 		}
 		j.Usual = j.usual

@@ -104,7 +104,11 @@ func newStats(w *world) *stats {
 		for _, b := range []byte(job.Name) {
 			key = (key ^ uint64(b)) * 1099511628211
 		}
-		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(job.Placement(w.day.Config)), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
+		placement := job.Placement(w.day.Config)
+		if job.Load && !slices.ContainsFunc(w.members, func(m *member) bool { return placement.Matches(m.Tags) }) {
+			placement.Tags = map[string]string{"tags": "those of other scopes"} // the group is named after them
+		}
+		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(placement), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
 		for name := range job.Uses {
 			if slices.ContainsFunc(w.day.Resources, func(r orrery.Resource) bool { return r.Name == name }) {
 				s.jobs[i].shared = append(s.jobs[i].shared, name)
@@ -253,7 +257,7 @@ func (s *stats) countWaiting() {
 }
 
 func (s *stats) notifyWatch(r *run, started time.Time, reason orrery.Reason) {
-	if watch := s.world.day.Watch; watch != nil {
+	if watch := s.world.day.Watch; watch != nil && !r.job.Load {
 		watch(RunResult{Job: r.job.Name, Due: r.due, Started: started, Reason: reason})
 	}
 }

@@ -23,8 +23,12 @@ export interface Attempt {
 export interface AuditRow {
   id: number;
   at: string | null;
-  /** name of the API token; anonymous if none was configured */
+  /** the person, or the name of the token; anonymous if none was required */
   who: string;
+  /** how the caller was authenticated */
+  way?: "login" | "token" | "proxy" | "configuration" | "key" | "anonymous";
+  /** scope of what was changed */
+  scope?: string;
   /** client address */
   from?: string;
   /** member that received the request */
@@ -200,7 +204,7 @@ export interface ChainRuns {
 
 export interface Change {
   /** absent for a job */
-  kind?: "calendar" | "pause" | "resource";
+  kind?: "calendar" | "pause" | "resource" | "scope";
   name: string;
   action: "create" | "update" | "delete" | "none";
   /** fields that an update changes */
@@ -360,7 +364,8 @@ export interface Event {
   at: string;
   kind: string;
   job_name?: string;
-  /** calendar, pause, resource, or key of a booking */
+  scope?: string;
+  /** calendar, pause, resource, scope, or key of a booking */
   name?: string;
   version?: number;
   execution?: string;
@@ -420,6 +425,8 @@ export interface Execution {
   members?: Array<string>;
   /** first execution of the chain */
   root?: string;
+  /** scope of the job when it fired */
+  scope?: string;
   parents?: Array<Parent>;
   /** execution that blocked this one */
   blocker?: string;
@@ -502,6 +509,14 @@ export interface Finish {
   path: Array<string>;
   /** jobs with fewer than five successes, whose run time counts as 0 */
   unknown?: Array<string>;
+}
+
+export interface Grant {
+  /** * is the whole cluster */
+  scope: string;
+  role: "ping" | "read" | "run" | "write" | "admin";
+  /** the group or address that gives it to a person; * is everyone who logs in */
+  group?: string;
 }
 
 export interface Health {
@@ -598,6 +613,8 @@ export interface Job {
   starts_at: string | null;
   /** what the job does */
   description?: string;
+  /** the team or repository that the job belongs to. Default: the list's, else the one that it has, else the only one in which its author may write */
+  scope?: string;
   /** like metadata, but not shown to Dkron's clients */
   labels?: Record<string, string>;
   /** how fixed times are handled at DST transitions */
@@ -746,7 +763,7 @@ export interface MissedJob {
 
 export interface Mistake {
   /** set if job is the name of one of these */
-  kind?: "calendar" | "pause" | "resource";
+  kind?: "calendar" | "pause" | "resource" | "scope";
   /** name of the job; absent if it has none or the error concerns the whole text */
   job?: string;
   /** path of the field, such as retry.backoff.max */
@@ -790,6 +807,8 @@ export interface Named {
   pause?: string;
   /** name of the resource */
   resource?: string;
+  /** name of the scope; '*' is the whole cluster. A calendar with a scope is only for its jobs, and a pause holds only these */
+  scope?: string;
   /** what it is for */
   description?: string;
   /** '2027-05-06', '2027-12-24..2027-12-31' or yearly '12-25', each optionally followed by a name; or weekdays, such as 'SAT,SUN' or 'MON#2' */
@@ -808,18 +827,34 @@ export interface Named {
   days?: Days | null;
   /** pause the jobs with these names; '*' and '?' are wildcards. Without jobs, scope and members: all jobs */
   jobs?: Array<string>;
-  /** pause the jobs of this scope */
-  scope?: string;
-  /** instead of jobs: start nothing on members with all of these tags */
+  /** tags of members. A scope's jobs run only on these; a pause starts nothing on them, instead of holding jobs */
   members?: Record<string, string>;
   /** which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire */
   missed?: "" | "skip" | "once" | "all";
   /** how much of it the cluster has; 0 stops all jobs that use it */
   capacity?: string;
+  /** system users that its jobs may run as, the default first; or 'any': as the member allows. Required */
+  run_as?: Array<string>;
+  /** secrets without a scope that its jobs may use */
+  secrets?: Array<string>;
+  /** groups and email addresses that may also change its roles, receivers and tokens, and see its audit log; '*' is everyone who logs in */
+  admin?: Array<string>;
+  /** those that may also change its jobs, calendars, pauses and secrets */
+  write?: Array<string>;
+  /** those that may also run and cancel its jobs */
+  run?: Array<string>;
+  /** those that may see its jobs, executions, output, calendars and pauses */
+  read?: Array<string>;
+  /** services to notify instead of the members', each 'NAME URL' or 'NAME URL KEY' */
+  notify?: Array<string>;
+  /** default of its jobs' notify.when */
+  notify_when?: Array<string>;
+  /** default of its jobs' owner_email */
+  owner_email?: string;
 }
 
 export interface NamedView {
-  kind: "calendar" | "pause" | "resource";
+  kind: "calendar" | "pause" | "resource" | "scope";
   name: string;
   definition: Named;
   /** also in the ETag; use it with If-Match */
@@ -896,6 +931,8 @@ export interface Overview {
   well: boolean;
   /** problems that need attention, one sentence each, worst first */
   problems: Array<string>;
+  /** what works, but is unsafe or will soon stop working */
+  warnings?: Array<string>;
   /** source of this status: the leader, if reachable */
   member: string;
   /** what each problem is about, in the same order; older releases send none */
@@ -1249,6 +1286,8 @@ export interface RestorePlan {
   runs: number;
   /** the first 10,000 of these jobs, by name */
   missed: Array<MissedJob>;
+  /** tokens of the snapshot that are valid again, as scope/name; only an empty cluster takes them */
+  tokens?: Array<string>;
 }
 
 export interface Retry {
@@ -1260,6 +1299,10 @@ export interface Retry {
   on?: "any" | "failure" | "lost";
   /** run the next attempt on any member, on the same one, or on a different one */
   node?: "any" | "same" | "different";
+}
+
+export interface Revoked {
+  ids: Array<string>;
 }
 
 export interface Run {
@@ -1286,7 +1329,9 @@ export interface ScheduleCheck {
 
 export interface Secret {
   name: string;
-  /** only for jobs written with scope admin */
+  /** only for the jobs of this scope */
+  scope?: string;
+  /** only for jobs written by an admin of the cluster */
   admin: boolean;
   set_at: string | null;
   /** name of the API token */
@@ -1298,15 +1343,21 @@ export interface Secret {
 }
 
 export interface Session {
-  /** name of the token; anonymous if no tokens are configured */
+  /** the person, or the name of the token; anonymous if none is required */
   name: string;
-  /** highest scope; it includes those before it */
-  scope: "read" | "run" | "write" | "admin";
-  /** false if this member has no tokens configured: every caller has scope admin */
+  /** how the caller was authenticated */
+  way: "login" | "token" | "proxy" | "configuration" | "anonymous";
+  /** the highest of the roles */
+  scope: "none" | "ping" | "read" | "run" | "write" | "admin";
+  /** the highest role in each scope; one in * applies to all */
+  roles: Array<Grant>;
+  /** the defined scopes that the caller may read */
+  scopes: Array<string>;
+  /** false if this member requires no token: every caller is admin */
   tokens: boolean;
   /** authenticated by a cookie instead of a token */
   cookie: boolean;
-  /** when the cookie expires; a request in the second half of its lifetime renews it */
+  /** when the cookie, login or token expires; a request in the second half of its lifetime renews the cookie of a token */
   expires_at?: string;
   /** member that answered */
   member: string;
@@ -1329,6 +1380,8 @@ export interface Status {
   well: boolean;
   /** problems that need attention, one sentence each, worst first */
   problems: Array<string>;
+  /** what works, but is unsafe or will soon stop working */
+  warnings?: Array<string>;
   /** source of this status: the leader, if reachable */
   member: string;
   /** what each problem is about, in the same order; older releases send none */
@@ -1419,6 +1472,26 @@ export interface TestRunStart {
   member: string;
   /** timeout in seconds */
   timeout: number;
+}
+
+export interface Token {
+  id: string;
+  /** unique in its scope; of a login, the person */
+  name: string;
+  /** * is the whole cluster; absent for a login */
+  scope?: string;
+  /** absent for a login, whose roles follow from its groups */
+  role?: "ping" | "read" | "run" | "write" | "admin" | "proxy";
+  /** of a login */
+  groups?: Array<string>;
+  /** who created it */
+  by: string;
+  created_at: string;
+  expires_at: string;
+  /** the date of its last use, in UTC; absent if there was none */
+  last_used?: string;
+  /** the token itself: only in the response that creates it */
+  token?: string;
 }
 
 export interface Trigger {

@@ -1,0 +1,215 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+)
+
+func tokenCommand() *cobra.Command {
+	return group("token", "Create, list and revoke API tokens", tokenCreateCommand(), tokenListCommand(), tokenRevokeCommand())
+}
+
+func tokenCreateCommand() *cobra.Command {
+	var request api.TokenRequest
+	var scopes []string
+	var file string
+	var stdin bool
+	var token string
+	cmd := withClient(&cobra.Command{
+		Use:   "create NAME",
+		Short: "Create an API token",
+		Long: "Create an API token. It is printed to stdout, once; only its hash is stored.\n\n" +
+			"With --role, the cluster keeps the token: it has that role in one scope, and works on all members at once.\n\n" +
+			"Without --role, it is a token of the configuration, which needs no running cluster, never expires, and has\n" +
+			"its role in all scopes. The members need a line with its hash; that goes to stderr, or is appended to --file.",
+		Example: "  orrery token create ci --scope shop --role write --expires 90d\n" +
+			"  orrery token create root --scope admin --file /etc/orrery/tokens",
+		Args: checkArgs(cobra.ExactArgs(1)),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if request.Name, request.Hash = names[0], httpapi.HashOf(token); cmd.Flags().Changed("scope") {
+			request.Scope = strings.Join(scopes, ",")
+		}
+		created, err := c.CreateToken(cmd.Context(), request)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(cmd.OutOrStdout(), token)
+		fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; it has the role %s in scope %s until %s\n", created.Role, created.Scope, created.ExpiresAt.Format(time.DateOnly))
+		return nil
+	})
+	inCluster := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		if token = httpapi.NewToken(); stdin {
+			data, err := readAll(cmd.InOrStdin(), "-", maxImportedToken)
+			if err != nil {
+				return err
+			}
+			if token = strings.TrimSpace(string(data)); len(token) < minImportedToken {
+				return usagef("--stdin: %d characters: expected a token of at least %d", len(token), minImportedToken)
+			}
+		}
+		switch {
+		case request.Role != "" && file != "":
+			return usagef("--file is for tokens of the configuration: write their role as --scope %s, without --role", request.Role)
+		case request.Role != "":
+			return inCluster(cmd, names)
+		case request.Expires != 0:
+			return usagef("--expires needs --role: tokens of the configuration do not expire")
+		}
+		return printTokenLine(cmd, names[0], strings.Join(scopes, "+"), token, file)
+	}
+	f := cmd.Flags()
+	f.StringVar(&request.Role, "role", "", "read, run, write or admin, each including those before it; or ping or proxy")
+	f.StringSliceVar(&scopes, "scope", []string{"read"}, "without --role, the role; with it, a defined scope or '*', by default the only one that you administer")
+	f.Var((*daysFlag)(&request.Expires), "expires", "with --role: how long it is valid, at most a year")
+	f.Lookup("expires").DefValue = "90d"
+	f.StringVar(&file, "file", "", "without --role: append the token's hash to this file, for api-token-file")
+	f.BoolVar(&stdin, "stdin", false, "read an existing token from stdin, such as the ping key of another service")
+	return cmd
+}
+
+// An imported token must be too long to guess: the ping keys of Healthchecks have 22 characters.
+const minImportedToken, maxImportedToken = 20, 1 << 10
+
+var tokenName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+
+// printTokenLine prints a token of the configuration, and its line or appends that to a file.
+func printTokenLine(cmd *cobra.Command, name, roles, token, file string) error {
+	if !tokenName.MatchString(name) {
+		return usagef("name %q: expected 1 to 64 letters, digits, '_', '-' and '.'; it appears in the audit log", name)
+	}
+	line := httpapi.TokenLine(name, roles, token)
+	if _, err := httpapi.ParseToken(line); err != nil {
+		return usagef("--scope: %w; for a token of a team's scope, add --role", err)
+	}
+	if file != "" {
+		if err := appendLine(file, line); err != nil {
+			return fmt.Errorf("--file: %w", err)
+		}
+		fmt.Fprintln(cmd.OutOrStdout(), token)
+		fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; members accept it with api-token-file: %s\n", file)
+		return nil
+	}
+	fmt.Fprintln(cmd.OutOrStdout(), token)
+	fmt.Fprintf(cmd.ErrOrStderr(), "the token above is shown only once; give it to clients as ORRERY_TOKEN\n"+
+		"on each member, add this to orrery.yml, or the line to api-token-file, and reload:\n\napi-token:\n  - %s\n",
+		line)
+	return nil
+}
+
+// appendLine adds a line to a file, which it creates if needed. Hashes of tokens are not secret, so the
+// umask decides who can read it.
+func appendLine(path, line string) error {
+	if before, _ := os.ReadFile(path); len(before) > 0 && before[len(before)-1] != '\n' { // opening reports errors
+		line = "\n" + line
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(f, line)
+	return errors.Join(err, f.Close())
+}
+
+func tokenListCommand() *cobra.Command {
+	var scope string
+	list := func(c *client.Client, ctx context.Context) ([]api.Token, error) { return c.Tokens(ctx, scope) }
+	cmd := listCommand("list", "List the cluster's tokens and logins, and when they were last used", false, list, func(all []api.Token) printer.Table {
+		t := printer.Table{Columns: []string{"ID", "NAME", "SCOPE", "ROLE", "BY", "EXPIRES", "LAST USED"}}
+		for _, token := range all {
+			t.Add(token.ID, token.Name, orDash(token.Scope), cmp.Or(token.Role, "login"), token.By, token.ExpiresAt, cmp.Or(token.LastUsed, "never"))
+		}
+		return t
+	})
+	cmd.Flags().StringVar(&scope, "scope", "", "list only the tokens of this scope")
+	return cmd
+}
+
+func tokenRevokeCommand() *cobra.Command {
+	var by, scope string
+	cmd := withClient(&cobra.Command{
+		Use:     "revoke NAME | ID | --by PERSON",
+		Short:   "Revoke a token or login, or all of a person",
+		Long:    "Revoke a token or login of the cluster. To revoke one of the configuration, remove its line and reload.",
+		Example: "  orrery token revoke ci --scope shop\n  orrery token revoke --by anna@example.com",
+		Args:    checkArgs(cobra.MaximumNArgs(1)),
+	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
+		if (by == "") == (len(given) == 0) || by != "" && scope != "" {
+			return usagef("expected either the name or id of a token, or only --by")
+		}
+		if by != "" {
+			revoked, err := c.RevokeTokensBy(cmd.Context(), by)
+			return printOnSuccess(cmd, err, fmt.Sprintf("tokens and logins revoked: %d", len(revoked.IDs)))
+		}
+		all, err := c.Tokens(cmd.Context(), scope)
+		if err != nil {
+			return err
+		}
+		switch all = slices.DeleteFunc(all, func(t api.Token) bool { return t.Name != given[0] && t.ID != given[0] }); len(all) {
+		case 0:
+			return orrery.Errorf(orrery.NotFound, "no token %q: see orrery token list", given[0])
+		case 1:
+			return printOnSuccess(cmd, c.RevokeToken(cmd.Context(), all[0].ID), "revoked "+all[0].Name)
+		}
+		return usagef("%d tokens match %q: add --scope, or give the id from orrery token list", len(all), given[0])
+	})
+	cmd.Flags().StringVar(&by, "by", "", "revoke the logins of this person, and all tokens that the person has created")
+	cmd.Flags().StringVar(&scope, "scope", "", "scope of the token, if its name is in several")
+	return cmd
+}
+
+func whoamiCommand() *cobra.Command {
+	return listCommand("whoami", "Show who you are to the cluster, and your roles", false, (*client.Client).Session, func(s api.Session) printer.Table {
+		t := printer.Table{Columns: []string{"NAME", s.Name}, NoTruncate: true}
+		t.Add("WAY IN", orDash(s.Way))
+		if !s.ExpiresAt.IsZero() {
+			t.Add("EXPIRES", s.ExpiresAt)
+		}
+		if s.Roles == nil { // an older release
+			s.Roles = []api.Grant{{Scope: orrery.AllScopes, Role: s.Scope}}
+		}
+		if len(s.Roles) == 0 {
+			t.Add("ROLE", "none: no scope names your groups or your address")
+		}
+		for _, g := range s.Roles {
+			text := g.Role + " in " + g.Scope
+			if g.Group != "" {
+				text += ", through " + g.Group
+			}
+			t.Add("ROLE", text)
+		}
+		return t
+	})
+}
+
+func scopeCommand() *cobra.Command {
+	kind := namedKind{api.KindScope, func(all []api.NamedView) printer.Table {
+		t := printer.Table{Columns: []string{"NAME", "SUMMARY", "ADMIN", "WRITE", "RUN", "READ"}}
+		cell := func(groups []string) string { return usersCell(groups, len(groups)) }
+		for _, v := range all {
+			t.Add(v.Name, v.Text, cell(v.Definition.Admin), cell(v.Definition.Write), cell(v.Definition.Run), cell(v.Definition.Read))
+		}
+		return t
+	}}
+	cmd := group("scope", "Manage the scopes of teams", kind.commands()...)
+	cmd.Long = "Manage scopes: where and as whom the jobs of a team run, and who may see, run and change them. `job apply`\n" +
+		"creates and updates them. A scope cannot be deleted while anything belongs to it."
+	return cmd
+}
