@@ -356,7 +356,7 @@ func (l *pendingList) backfill(request *orrerypb.StartBackfillRequest, at time.T
 		jobs = append(jobs, read.Definition)
 	}
 	start, err := store.PlanBackfill(jobs, request, at)
-	return &orrerypb.Command{Body: &orrerypb.Command_StartBackfill{StartBackfill: start}}, err
+	return &orrerypb.Command{Revision: l.reads[0].Catalog.Revision(), Body: &orrerypb.Command_StartBackfill{StartBackfill: start}}, err
 }
 
 func (l *pendingList) command(request *orrerypb.WriteJobsRequest, edit func(JobRead) jobEdit) (*orrerypb.Command, error) {

@@ -191,7 +191,7 @@ func revised() *orrerypb.Answer {
 // are checked on their own, as most do not depend on any.
 func (c *transaction) checkRevision(command *orrerypb.Command) *orrerypb.Answer {
 	c.revised = command.Revision != c.meta.Revision
-	decides := command.GetFire() != nil || command.GetMoveDue() != nil
+	decides := command.GetFire() != nil || command.GetMoveDue() != nil || command.GetStartBackfill() != nil
 	places := command.GetAssign() != nil || command.GetTrigger().GetBoot() != nil
 	if decides && c.revised || places && command.Revision < c.meta.MembersRevision {
 		return revised()

@@ -163,7 +163,7 @@ func (q query) verdict(uid uint64, now time.Time) *orrerypb.CheckFinish {
 func (q query) promise(j *orrerypb.JobState, def *Definition, now time.Time) *orrerypb.FinishCheck {
 	was, at := j.Finish, now.UnixNano()
 	switch {
-	case was.SetNs == 0: // the job was just written
+	case was.SetNs == 0, j.Over: // the job was just written, or promises nothing more
 		return q.promiseAfter(j, def, min(was.AfterNs, at), now)
 	case was.SetNs-at > int64(q.s.Config().MisfireAfter): // computed by a clock that was ahead
 		return q.promiseAfter(j, def, at, now)
@@ -275,6 +275,9 @@ func (q query) progress(def *Definition, j *orrerypb.JobState, due time.Time, da
 	}
 	for _, id := range openIDs(q.t, j.Uid) {
 		x := loadExecution(q.t, id)
+		if x.Date == date && awaits(x) && p.Due.IsZero() {
+			p.Due = wire.Time(x.CreatedNs) // it can still make up for an earlier failure
+		}
 		if x.Date != date || awaits(x) || p.Runs {
 			continue
 		}

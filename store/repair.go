@@ -55,7 +55,8 @@ func (c *transaction) repair(command *orrerypb.Repair, request string) *orrerypb
 	return &orrerypb.Answer{Uid: repairs[0].Uid, Version: repairs[0].JobVersion, Execution: repairs[0].Id, Changed: true}
 }
 
-// brokenAfter returns the unsuccessful executions of a tree whose jobs run after that of x.
+// brokenAfter returns the unsuccessful executions of a tree whose jobs run after that of x. A disabled job
+// only runs if it is asked for.
 func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 	tree := loadTree(c.t, x.Root)
 	if tree == nil {
@@ -63,7 +64,8 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 	}
 	after := c.descendants(c.job(x.Uid), edgeNeeds)[1:]
 	for _, id := range tree.Broken {
-		if old := c.execution(id); slices.Contains(after, old.Uid) && c.rights.May(orrery.RoleRun, old.Scope) && c.rights.May(orrery.RoleRun, c.scopeOf(old.Uid)) {
+		old := c.execution(id)
+		if slices.Contains(after, old.Uid) && enabled(c.job(old.Uid).JobState) && c.rights.May(orrery.RoleRun, old.Scope) && c.rights.May(orrery.RoleRun, c.scopeOf(old.Uid)) {
 			broken = append(broken, old)
 		}
 	}

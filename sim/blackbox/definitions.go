@@ -94,6 +94,13 @@ func (es editions) entries(names []string, at time.Duration) (all []string, know
 	return all, true
 }
 
+// edited reports whether one of some calendars may have been written after a time.
+func (es editions) edited(names []string, after time.Duration) bool {
+	return slices.ContainsFunc(es, func(e edition) bool {
+		return e.Kind == scenario.KindCalendar && slices.Contains(names, e.Name) && e.sure.from > after
+	})
+}
+
 // shifts are the days by which a date moves.
 var shifts = map[scenario.Shift]int{scenario.Previous: -1, scenario.Next: 1}
 
@@ -182,7 +189,7 @@ func (es editions) pausing(h *promise.History, zone func(string) *time.Location,
 		if slices.Contains(missed, scenario.MisfireAll) {
 			p.all = join(append(p.all, windows...))
 		}
-		if e.Missed != "" && e.sure.to == forever {
+		if e.Missed != "" && e.sure.to == forever && !es.edited(slices.Concat(e.Days.Only, e.Days.Except), e.sure.from) {
 			p.kept = join(append(p.kept, windows.within(spans{e.sure})...))
 		}
 	}

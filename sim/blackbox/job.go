@@ -143,8 +143,7 @@ func done(r *promise.Request) bool {
 func (j *job) validity(writes []*promise.Request) (valid spans) {
 	enabled := j.Disabled // the first write toggles it, too
 	for i, r := range writes {
-		refused := !r.Doubtful && !done(r)
-		if r.Answered < 0 || refused || i > 0 && (!done(r) || r.Request.GetToggle() == nil) {
+		if confirmed(r) == forever || i > 0 && (!done(r) || r.Request.GetToggle() == nil) {
 			break
 		}
 		until := forever

@@ -110,7 +110,7 @@ func (j *job) begunBy(due, by time.Duration) bool {
 
 // turns judges priorities: while an execution waits for a member, none of a lower priority begins there.
 func (j *judge) turns(high, low *job) {
-	if high.Priority <= low.Priority || high.atOnce() > 0 || high.places() > 1 || high.Everywhere {
+	if high.Priority <= low.Priority || high.atOnce() > 0 || high.places() > 1 || high.Everywhere || low.Everywhere {
 		return
 	}
 	for _, w := range high.processes {

@@ -184,20 +184,14 @@ func (j *judge) expect(job *job, w work) {
 
 // excludeFormer keeps a job with parameters from each member until that is upgraded.
 func (j *judge) excludeFormer(job *job) {
-	if !j.former || job.Params == nil {
+	if job.Params == nil || !j.former {
 		return
 	}
 	if job.lackingOn == nil {
 		job.lackingOn = map[string]spans{}
 	}
 	for _, m := range job.on {
-		until := forever
-		for _, f := range j.history.Faults {
-			if f.Verb == "upgrade" && f.To >= 0 && slices.Contains(f.Members, m) {
-				until = min(until, f.To+settle)
-			}
-		}
-		job.lackingOn[m] = join(append(job.lackingOn[m], span{0, until}))
+		job.lackingOn[m] = join(append(job.lackingOn[m], span{0, min(j.history.Upgraded(m), forever-settle) + settle}))
 	}
 }
 

@@ -183,6 +183,9 @@ func (o *outlook) end(need orrery.Need) int64 {
 		return max(o.now, start+median)
 	}
 	start, due, parents := o.now, int64(0), []int64{}
+	if slices.ContainsFunc(v.job.executions, func(x *execution) bool { return x.date == o.date && x.openAt(o.known) }) {
+		last = nil // one waits, and can make up for it
+	}
 	if schedule, err := o.ledger().oracleOf(v); err == nil {
 		if due = schedule.next(v.job.decidedBefore(o.known, v.stamp)); last != nil && (due == 0 || v.def.Disabled || schedule.dateFor(due) != o.date) {
 			return never

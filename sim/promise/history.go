@@ -9,6 +9,7 @@ package promise
 
 import (
 	"hash/crc64"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -362,7 +363,7 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 				case overdue:
 					s.Unreported++
 				case absent:
-					if old && !h.full(slot.GetMember(), s.At) {
+					if old && !h.full(slot.GetMember(), s.At) && !h.inPause(replica, slot.GetMember(), wall) {
 						s.Orphans++
 					}
 				}
@@ -371,6 +372,27 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 		}
 		more = len(batch) == page
 	}
+}
+
+// inPause reports whether a member was in a pause at a time, or just before. Its parts of jobs wait for the end.
+func (h *History) inPause(replica *store.State, member string, wall time.Time) bool {
+	pauses := replica.Catalog().Pauses().OfMember(h.member(member).Tags)
+	_, now := pauses.At(wall)
+	_, just := pauses.At(wall.Add(-2 * h.Config.HeartbeatEvery))
+	return now || just
+}
+
+// Upgraded returns since when a member has run this release: 0 in a run without upgrades, and the longest duration if
+// it never has.
+func (h *History) Upgraded(member string) (since time.Duration) {
+	for _, f := range h.Faults {
+		if f.Verb == "upgrade" && f.To >= 0 && slices.Contains(f.Members, member) {
+			return f.To
+		} else if f.Verb == "upgrade" {
+			since = math.MaxInt64
+		}
+	}
+	return since
 }
 
 // full reports whether all slots of a member were taken by processes at a time, or just before. Jobs that run on

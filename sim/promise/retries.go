@@ -153,7 +153,7 @@ func (w stallCheck) check(x *execution, a *attempt) {
 	within := retry.Delay(a.id.N, uint64(x.id)<<16|uint64(a.id.Slot)) + retry.Patience() + inProgressMargin(w.Config)
 	late := w.servers.calm(over.at, within)
 	next := x.closed
-	for _, b := range x.attempts {
+	for _, b := range slices.Concat(x.attempts, x.withdrawn) {
 		if b.assigned.seq > over.seq && (!next.happened() || b.assigned.before(next)) {
 			next = b.assigned
 		}
