@@ -318,7 +318,7 @@ func (g *Gateway) beginList(r *clientRequest, names []string) {
 	for _, name := range names {
 		ref := g.newRef(r)
 		r.write.list.refs = append(r.write.list.refs, ref)
-		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: ref, Name: name, Author: r.body.GetAuthor()})
+		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: ref, Name: name, Author: r.body.GetAuthor(), Request: r.body.GetRequestId()})
 	}
 }
 
@@ -344,7 +344,7 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 		err = g.checkRaised(command, m.Version)
 	}
 	if err != nil {
-		g.finish(r, refusalOf(err))
+		g.refuse(r, m, err)
 		return
 	}
 	g.propose(r, command, at)

@@ -42,7 +42,7 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 	r.write = &pendingWrite{term: g.term}
 	if name, wanted := jobWanted(r.body); wanted {
 		r.write.ref = g.newRef(r)
-		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: r.write.ref, Name: name, UUID: r.body.GetPing().GetUuidHash(), Author: r.body.GetAuthor()})
+		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: r.write.ref, Name: name, UUID: r.body.GetPing().GetUuidHash(), Author: r.body.GetAuthor(), Request: r.body.GetRequestId()})
 		return
 	}
 	if versionWanted(r.body) {
@@ -160,7 +160,7 @@ func (g *Gateway) jobRead(m JobRead) {
 		err = g.checkRaised(command, m.Version)
 	}
 	if err != nil {
-		g.finish(r, refusalOf(err))
+		g.refuse(r, m, err)
 		return
 	}
 	if g.waitsForVersion(r, command, m.Version) {
@@ -170,6 +170,15 @@ func (g *Gateway) jobRead(m JobRead) {
 		g.env.Emit(ProbeEditSettled)
 	}
 	g.propose(r, command, edit.at)
+}
+
+// refuse rejects a write for what was read, unless it repeats one that was done before that changed.
+func (g *Gateway) refuse(r *clientRequest, m JobRead, err error) {
+	if m.Done != nil {
+		g.decided(r, &orrerypb.Response{Answer: m.Done})
+		return
+	}
+	g.finish(r, refusalOf(err))
 }
 
 // settlesDues reports whether a write also decides due times.

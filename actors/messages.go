@@ -427,6 +427,7 @@ type ReadJob struct {
 	Name    string
 	UUID    string           // its hash, instead of Name
 	Author  *orrerypb.Author // a job that it may not read does not exist; nil: all do
+	Request string           // id of the write that asks; "": none
 }
 
 type JobRead struct {
@@ -437,7 +438,8 @@ type JobRead struct {
 	Paused            bool
 	Config            orrery.ClusterConfig
 	Catalog           *store.Catalog
-	Version           uint32 // current version of Apply
+	Version           uint32           // current version of Apply
+	Done              *orrerypb.Answer // of the request, if it has succeeded before
 }
 
 // ReadVersion requests the current version of Apply. The answer is VersionRead.

@@ -435,7 +435,7 @@ func (s *Store) readJob(m ReadJob) JobRead {
 	}
 	read := JobRead{
 		Ref: m.Ref, Definition: def, State: state, Catalog: s.state.Catalog(),
-		Paused: s.state.Paused(), Config: s.state.Config(), Version: s.state.Meta().GetVersion(),
+		Paused: s.state.Paused(), Config: s.state.Config(), Version: s.state.Meta().GetVersion(), Done: s.state.Done(m.Request),
 	}
 	if def != nil {
 		read.Record = def.Record

@@ -91,6 +91,7 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 	})
 	if d.SkippedToNs != 0 {
 		c.recordSkipped(j, d)
+		c.checkSoon(j, 0)
 	}
 	for _, fire := range d.Fires {
 		x := c.newExecution(j, orrery.CauseScheduled)
@@ -101,6 +102,7 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 		if c.tooLate(x) && !x.Elsewhere {
 			c.emitCreated(x)
 			c.skipLate(x)
+			c.checkSoon(j, x.Date)
 			continue
 		}
 		if c.admit(j, x, members) {

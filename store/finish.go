@@ -15,8 +15,8 @@ import (
 // at which it would be late. The leader then judges it with [orrery.Forecast]. The command that
 // reports a promise as late also moves on to the next, so none is reported twice.
 //
-// Starts and successes only postpone that moment, so they leave the timer alone. Failures, edits and
-// a longer median make it expire at once.
+// Starts and successes only postpone that moment, so they leave the timer alone. Failures, skips, edits
+// and a longer median make it expire at once.
 
 // setCheck replaces the check of a job; nil removes it.
 func (c *transaction) setCheck(j *job, check *orrerypb.FinishCheck) {

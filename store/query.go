@@ -110,11 +110,24 @@ func bodyName(req *orrerypb.Request) string {
 
 // recall returns the answer that an earlier request got if it succeeded.
 func (q query) recall(request string, r *orrerypb.Response) error {
-	record := load[orrerypb.RequestRecord](q.t, requestKey(request))
-	if record.GetAnswer() == nil || record.Answer.Code != "" {
+	answer := succeeded(q.t, request)
+	if answer == nil {
 		return orrery.Errorf(orrery.NotFound, "request %q is unknown, or failed", request)
 	}
-	r.Answer = record.Answer
+	r.Answer = answer
+	return nil
+}
+
+// Done returns the stored answer to a request id, or nil unless that request has succeeded.
+func (s *State) Done(request string) (answer *orrerypb.Answer) {
+	s.kv.view(func(t *tx) { answer = succeeded(t, request) })
+	return answer
+}
+
+func succeeded(t *tx, request string) *orrerypb.Answer {
+	if answer := load[orrerypb.RequestRecord](t, requestKey(request)).GetAnswer(); answer.GetCode() == "" {
+		return answer
+	}
 	return nil
 }
 

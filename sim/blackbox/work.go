@@ -129,6 +129,9 @@ func (j *judge) retried(job *job) (all []work) {
 		} else if job.RetryOn == scenario.RetryOnDifferent {
 			w.on = others
 		}
+		if len(w.on) == 1 && j.off[w.on[0]].touch(p.Ended, w.at+j.limit) {
+			continue // it waits for a paused member only for a while
+		}
 		w.is = func(next *promise.Process) bool {
 			return next.Attempt.Execution == p.Attempt.Execution && next.Attempt.Slot == p.Attempt.Slot && next.Attempt.N > p.Attempt.N
 		}

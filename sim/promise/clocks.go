@@ -240,7 +240,7 @@ func (w *timekeeping) walk(v *version, end time.Duration, held spans, paused boo
 			decisions = decisions[1:]
 		}
 		by := held.calm(at, w.late)
-		if paused == (by > at+w.late) && by < w.requiredUntil() && !w.excused.touch(by-w.late, by) && !w.unknowable.touch(at, by) {
+		if paused == (by > at+w.late) && by < min(w.requiredUntil(), w.orEnd(v.job.deleted, v.job.over).at) && !w.excused.touch(by-w.late, by) && !w.unknowable.touch(at, by) {
 			w.checks++
 			w.decided(v.job, due, by, decisions)
 		}

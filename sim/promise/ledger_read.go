@@ -483,7 +483,9 @@ func (r *reader) attempted(e *orrerypb.Event) {
 	case e.GetKind() == store.EventAttemptWithdrawn:
 		a.withdrawn = r.point
 		a.x.withdrawn = append(a.x.withdrawn, a)
-		x.attempts = slices.DeleteFunc(x.attempts, func(b *attempt) bool { return b == a })
+		if x.attempts = slices.DeleteFunc(x.attempts, func(b *attempt) bool { return b == a }); len(x.attempts) == 0 && len(x.chosen) == 1 {
+			x.chosen = nil // its members are chosen again
+		}
 	case e.GetKind() == store.EventAttemptLost:
 		a.lost, a.lostFor, a.outcome = r.point, orrery.Reason(e.GetReason()), orrery.OutcomeLost
 	case !a.ended.happened():

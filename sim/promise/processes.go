@@ -297,7 +297,7 @@ func (t *checker) checkCount(x *execution) {
 	for _, m := range t.Members {
 		if where.Matches(m.Tags) && (x.version.def.Uses == nil && x.version.def.Scope() == "" || t.suits(m, x.version, begun)) {
 			matching++
-			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at) == nil && (x.version.def.Params == nil || t.Upgraded(m.Name) <= t.Healed) {
+			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at+time.Second) == nil && (x.version.def.Params == nil || t.Upgraded(m.Name) <= t.Healed) {
 				there++
 			}
 		}
