@@ -67,6 +67,7 @@ type FailedJob struct {
 	Why       string    `json:"why,omitempty"`
 
 	Owner    string `json:"owner,omitempty"`
+	Scope    string `json:"scope,omitempty"`
 	LastLine string `json:"last_line,omitempty" doc:"last line of the execution's output"`
 	Recent   []Run  `json:"recent,omitempty" doc:"latest runs, newest first; only in an overview"`
 

@@ -75,6 +75,7 @@ type API struct {
 	rates   *rates
 	guesses *guesses
 
+	logins      atomic.Pointer[logins] // nil: there is no identity provider
 	sessions    sessions
 	requests    semaphore // limits concurrent requests
 	shares      shares

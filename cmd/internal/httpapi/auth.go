@@ -16,6 +16,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/login"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -117,7 +118,12 @@ func parseTokenRole(text string) (role orrery.Role, proxy bool, err error) {
 // tokenHash is the hash of a token.
 type tokenHash [sha256.Size]byte
 
-func hashToken(token string) tokenHash { return sha256.Sum256([]byte(token)) }
+func hashToken(token string) tokenHash {
+	if hash, ok := login.HashOfJoined(token); ok {
+		return hash
+	}
+	return sha256.Sum256([]byte(token))
+}
 
 // HashOf returns the hash of a token, in hexadecimal.
 func HashOf(token string) string { return fmt.Sprintf("%x", hashToken(token)) }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // logIn exchanges a valid token for a cookie. It is recorded in the audit log.
@@ -85,8 +86,15 @@ func (a *API) logOut(c *call) error {
 	if err := a.sameSite(c.r); err != nil {
 		return err
 	}
-	c.who, _, _ = a.findSession(c.r)
-	if err := a.endLogin(c); err != nil {
+	var err error
+	if token, ambient := presentedToken(c.r); token != "" && !ambient {
+		if c.who, err = a.findToken(c, token); orrery.CodeOf(err) == orrery.Invalid {
+			err = nil // it has ended already
+		}
+	} else {
+		c.who, _, err = a.findSession(c.r)
+	}
+	if err = cmp.Or(err, a.endLogin(c)); err != nil {
 		return err
 	}
 	a.logSession(c, "log_out")
@@ -137,18 +145,25 @@ const (
 // create creates the cookie for a caller that presented a token. The Origin header shows whether the browser uses
 // TLS, even behind proxies.
 func (s sessions) create(r *http.Request, who caller) *http.Cookie {
-	mark := overPlaintext
-	if r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://") {
-		mark = overTLS
+	if r.TLS != nil {
+		return s.cookie(r, who, overTLS)
 	}
-	return s.cookie(r, who, mark)
+	return s.cookie(r, who, markOf(r.Header.Get("Origin")))
+}
+
+// markOf returns the mark for a browser that uses a URL.
+func markOf(url string) string {
+	if strings.HasPrefix(url, "https://") {
+		return overTLS
+	}
+	return overPlaintext
 }
 
 // cookie sets no path, so the browser returns the cookie only to URLs next to the one that set it, even if
 // a proxy serves the API under a prefix.
 func (s sessions) cookie(r *http.Request, who caller, mark string) *http.Cookie {
 	name := who.name
-	if who.id != 0 {
+	if who.id != 0 || who.way == store.WayLogin {
 		name = byHash + string(who.token[:])
 	}
 	text := strings.Join([]string{base64.RawURLEncoding.EncodeToString([]byte(name)), strconv.FormatInt(who.until.UnixMilli(), 10), mark}, cookieSeparator)

@@ -113,7 +113,9 @@ func (op operation) narrows() bool { return op.method == http.MethodGet && op.ne
 func (a *API) identify(c *call) (err error) {
 	who, forwarded := c.r.Context().Value(callerKey{}).(caller)
 	if !forwarded && c.op.needs != public {
-		who, err = a.authenticate(c)
+		if who, err = a.authenticate(c); who.proxy && err == nil {
+			who, err = a.behindProxy(c, who)
+		}
 	}
 	if err != nil {
 		return err

@@ -66,7 +66,7 @@ func (a *API) limit(c *call) error {
 		}
 	case bodyBulk:
 		limit = max(limit, maxBulkBody)
-	case bodyLogin: // anyone may send it, and decoding takes many times its size. A token has to fit in a header
+	case bodyLogin, bodyLoginStart: // anyone may send it, and decoding takes many times its size. A token has to fit in a header
 		limit = min(limit, maxHeaders)
 	}
 	if c.r.ContentLength > limit {

@@ -158,6 +158,8 @@ func (w *teams) try(m *member, token, method, target, body string) *httptest.Res
 	r := httptest.NewRequestWithContext(ctx, method, "http://localhost"+target, strings.NewReader(body))
 	w.calls++
 	r.RemoteAddr = fmt.Sprintf("10.0.%d.%d:1", w.calls/250, w.calls%250) // each has its own allowance of guesses
+	r.Header.Set("Remote-User", "erin")                                  // these count only with the token of a proxy
+	r.Header.Set("Remote-Groups", "shop-admins")
 	if r.Header.Set("Authorization", "Bearer "+token); strings.HasPrefix(body, "--") {
 		r.Header.Set("Content-Type", "multipart/form-data; boundary=b")
 	}
@@ -223,6 +225,7 @@ var (
 // cells has a cell for each operation, by its id.
 var cells = map[string]cell{
 	"start": {}, "ui": {}, "health": {}, "healthLive": {}, "healthReady": {}, "openapi": {}, "logIn": {}, "logOut": {}, "session": {},
+	"provider": {}, "beginLogin": {}, "finishLogin": {},
 	"metrics": {}, "variables": {}, "profile": {}, "agent": {}, "members": {}, "status": {}, "overview": {}, "leader": {}, "isLeader": {}, "peers": {},
 	"leave": {}, "join": {}, "transferLeadership": {}, "getConfig": {}, "putConfig": {body: "{}"}, "snapshot": {}, "restoreSnapshot": {}, "planRestore": {},
 	"removeMember": {path: "/v1/members/gone"}, "removePeer": {path: "/v1/raft/peers/gone"},
@@ -337,7 +340,7 @@ func (w *teams) credentials() []credential {
 		{name: "none"}, {name: "revoked", token: revoked.Token},
 		{name: "key of a trigger", token: "key of shop"},
 		{"ping", w.token("ping", "shop", "ping").Token, orrery.Rights{"shop": orrery.RolePing}, true},
-		{"proxy", w.token("proxy", "*", "proxy").Token, orrery.Rights{"*": orrery.RoleAdmin}, true},
+		{"behind a proxy", w.token("proxy", "*", "proxy").Token, orrery.Rights{"shop": orrery.RoleAdmin}, false},
 		{"person without roles", w.login("bob", time.Hour, "interns"), orrery.Rights{}, false},
 		{"reader by address", w.login("anna", time.Hour, "anna@EXAMPLE.com"), orrery.Rights{"shop": orrery.RoleRead}, false},
 		{"admin of shop", w.login("carl", time.Hour, "shop-admins"), orrery.Rights{"shop": orrery.RoleAdmin}, false},
@@ -371,7 +374,7 @@ func TestMatrixOfRights(t *testing.T) {
 		if c.path == "" {
 			c.path = strings.Replace(op.Path, "{job}", "%-job", 1)
 		}
-		if strings.HasPrefix(op.Path, "/ping/") {
+		if strings.HasPrefix(op.Path, "/ping/") || op.ID == "logOut" { // that would end the logins
 			continue
 		}
 		targets := []room{{scope: "any"}}

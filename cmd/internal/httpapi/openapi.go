@@ -175,7 +175,7 @@ func responseHeaders(op operation) map[string]*huma.Header {
 // bodyTypes has the bodies that their Go types describe.
 var bodyTypes = map[bodyKind]reflect.Type{
 	bodyConfig: typeOf[api.ClusterConfig](), bodySecret: typeOf[api.SecretValue](), bodyBulk: typeOf[api.Bulk](), bodyMove: typeOf[api.Moving](),
-	bodyLogin: typeOf[api.Login](), bodyNamed: typeOf[api.Named](), bodyBackfill: typeOf[api.Backfill](), bodyToken: typeOf[api.TokenRequest](),
+	bodyLogin: typeOf[api.Login](), bodyLoginStart: typeOf[api.LoginStart](), bodyNamed: typeOf[api.Named](), bodyBackfill: typeOf[api.Backfill](), bodyToken: typeOf[api.TokenRequest](),
 	bodyJob: typeOf[api.Job](), bodyJobs: typeOf[api.Declaration](), bodyOptionalJobs: typeOf[api.Declaration](),
 }
 

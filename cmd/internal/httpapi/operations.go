@@ -66,6 +66,7 @@ const (
 	bodyStream                // a snapshot
 	bodySecret                // the value of a secret
 	bodyLogin                 // a token
+	bodyLoginStart            // where a login leads
 	bodyBulk                  // names of jobs
 	bodyOptionalJobs          // like bodyJobs, but optional
 	bodyMove                  // new schedules
@@ -180,7 +181,7 @@ var operations = slices.Concat([]operation{
 
 	{method: "POST", path: "/v1/session", id: "logIn", summary: "log in: exchange an API token for a session cookie", body: bodyLogin, response: typeOf[api.Session](), handler: plain((*API).logIn), standalone: true},
 	{method: "GET", path: "/v1/session", id: "session", summary: "identity and roles of the caller", needs: knownCaller, response: typeOf[api.Session](), handler: plain((*API).session), standalone: true},
-	{method: "DELETE", path: "/v1/session", id: "logOut", summary: "log out: delete the session cookie", status: http.StatusNoContent, handler: plain((*API).logOut), standalone: true},
+	{method: "DELETE", path: "/v1/session", id: "logOut", summary: "log out: end the login on all members, and delete the session cookie", status: http.StatusNoContent, handler: plain((*API).logOut), standalone: true},
 	{method: "GET", path: "/v1/overview", id: "overview", summary: "the status with execution counts and more failed jobs; updated at most once a second", needs: readScope, response: typeOf[api.Overview](), common: prettyOnly, handler: plain((*API).overview)},
 	{method: "POST", path: "/v1/jobs:bulk", id: "bulk", summary: "run, enable, disable or delete many jobs; anything but run needs the role write", needs: runScope, body: bodyBulk, response: typeOf[api.BulkDone](), common: prettyWrite, handler: plain((*API).bulk)},
 	{method: "GET", path: "/v1/schedules:check", id: "checkSchedule", summary: "check a schedule: its description, its next due times and possible mistakes", needs: readScope, response: typeOf[api.ScheduleCheck](), common: prettyOnly, handler: withParams((*API).checkSchedule)},
@@ -209,7 +210,7 @@ var operations = slices.Concat([]operation{
 	{method: "DELETE", path: "/v1/jobs/{job}/bookings/{key}", id: "cancelBooking", summary: "cancel a booking that waits", needs: runScope, response: typeOf[api.Booking](), common: prettyWrite, handler: plain((*API).cancelBooking)},
 	{method: "POST", path: "/v1/executions/{id}/retry", id: "retryExecution", summary: "run again what did not succeed in an execution or, if it succeeded, after it; the response is the first new execution", needs: runScope, response: typeOf[[]api.Execution](), common: prettyWrite, handler: plain((*API).retryExecution)},
 	{method: "POST", path: "/v1/executions/{id}/done", id: "markDone", summary: "replace an execution with a success that does not run, with the results in the body", needs: runScope, body: bodyValues, response: typeOf[[]api.Execution](), common: prettyWrite, handler: plain((*API).markDone)},
-}, namedOperations(api.KindCalendar), namedOperations(api.KindPause), namedOperations(api.KindResource), namedOperations(api.KindScope), pingOperations())
+}, loginOperations, namedOperations(api.KindCalendar), namedOperations(api.KindPause), namedOperations(api.KindResource), namedOperations(api.KindScope), pingOperations())
 
 // startPage is shown to browsers if the web interface is disabled.
 var startPage = template.Must(template.New("start").Parse(`<!doctype html>

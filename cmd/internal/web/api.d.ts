@@ -475,6 +475,7 @@ export interface FailedJob {
   at: string;
   why?: string;
   owner?: string;
+  scope?: string;
   /** last line of the execution's output */
   last_line?: string;
   /** latest runs, newest first; only in an overview */
@@ -712,6 +713,11 @@ export interface Lag {
   member: string;
   /** number of missing log entries; absent if the server does not respond to the leader */
   entries?: number;
+}
+
+export interface LoginStarted {
+  /** of the provider's login page */
+  url: string;
 }
 
 export interface Member {
@@ -1045,6 +1051,15 @@ export interface Problem {
   errors?: Array<Mistake>;
   /** offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown */
   at?: number | null;
+}
+
+export interface Provider {
+  /** of the identity provider; absent if none is configured */
+  name?: string;
+  /** of the web interface in which a login must begin */
+  url?: string;
+  /** why this browser's last login has failed; it is reported once */
+  refused?: string;
 }
 
 export interface QuietMinute {

@@ -1,0 +1,222 @@
+package httpapi
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/login"
+	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// A login at the identity provider takes three steps, and each may reach another member:
+//
+//	page ──POST /v1/login──▶ cookie with the flow, and the URL of the provider
+//	provider ──GET /v1/callback──▶ a login in the state, and its cookie or its half for a command
+//	page ──GET /v1/login──▶ only after a failure: the reason, from a cookie, which no link can forge
+
+// logins is the configuration of that.
+type logins struct {
+	provider *login.Provider
+	url      string // of the API as browsers see it, without a slash at its end
+	lasts    time.Duration
+	rates    *rates
+}
+
+// SetProvider lets people log in at a provider, each for the given time. url is that of the API as browsers see it. It
+// may be called while requests are served.
+func (a *API) SetProvider(p *login.Provider, url string, lasts time.Duration) {
+	a.logins.Store(&logins{p, strings.TrimRight(url, "/"), lasts, newRates(loginsPerSecond, loginBurst)})
+}
+
+const (
+	// flowLasts is how long a person may take at the provider, second factor included.
+	flowLasts = 10 * time.Minute
+
+	// maxReturn and maxRefusal keep cookies below the 4 KiB that browsers accept. In bytes.
+	maxReturn  = 400
+	maxRefusal = 1500
+
+	// Anyone can make a member call the provider, so each address is limited. An office may share one.
+	loginsPerSecond, loginBurst = 5, 100
+
+	refusalCookie = "orrery-refusal"
+)
+
+// pendingLogin is the cookie of a login in progress.
+type pendingLogin struct {
+	api.LoginStart
+	Flow login.Flow `json:"flow"`
+}
+
+// flowCookie returns the name of that cookie. Each flow has its own, since several tabs may log in at once.
+func flowCookie(state string) string { return fmt.Sprintf("orrery-flow-%.8s", state) }
+
+// showProvider says how people log in.
+func (a *API) showProvider(c *call) error {
+	c.w.Header().Set("Cache-Control", "no-store")
+	var shown api.Provider
+	if l := a.logins.Load(); l != nil {
+		shown.Name, shown.URL = l.provider.Name(), l.url+"/ui/"
+		l.takeCookie(c, refusalCookie, &shown.Refused)
+	}
+	return c.json(http.StatusOK, shown)
+}
+
+// admitLogin returns the provider, unless there is none or the client calls it too often.
+func (a *API) admitLogin(c *call) (*logins, error) {
+	c.w.Header().Set("Cache-Control", "no-store")
+	l := a.logins.Load()
+	if l == nil {
+		return nil, orrery.Errorf(orrery.NotFound, "this member has no identity provider: set oidc-issuer on all members that browsers reach")
+	}
+	if !l.rates.limiter(sourceOf(c.r)).Allow() {
+		return nil, c.overloaded("too many logins from %s: retry soon", sourceOf(c.r))
+	}
+	return l, nil
+}
+
+// beginLogin returns the address of the provider's login page.
+func (a *API) beginLogin(c *call) error {
+	l, err := a.admitLogin(c)
+	if err != nil {
+		return err
+	}
+	if err := a.sameSite(c.r); err != nil {
+		return err
+	}
+	pending := pendingLogin{Flow: login.NewFlow()}
+	if err := c.decodeBody(&pending.LoginStart); err != nil {
+		return err
+	}
+	if pending.Challenge != "" && !login.IsChallenge(pending.Challenge) || pending.Port < 0 || pending.Port > 65535 {
+		return orrery.Invalidf("the link is damaged: expected the whole address that orrery login has printed")
+	}
+	if len(pending.Return) > maxReturn {
+		pending.Return = ""
+	}
+	next, err := l.provider.Begin(c.r.Context(), pending.Flow)
+	if err != nil {
+		a.log.Warn("a login could not begin", "error", err)
+		return orrery.Errorf(orrery.Unavailable, "%v", err)
+	}
+	l.putCookie(c, flowCookie(pending.Flow.State()), pending, flowLasts)
+	return c.json(http.StatusOK, api.LoginStarted{URL: next})
+}
+
+// callbackParams are those that OAuth 2.0 defines.
+type callbackParams struct {
+	State string `query:"state" doc:"identifies the login"`
+	Code  string `query:"code" doc:"the authorization code"`
+}
+
+// finishLogin receives the browser from the provider, and sends it on.
+func (a *API) finishLogin(c *call, q callbackParams) error {
+	l, err := a.admitLogin(c)
+	if err != nil {
+		return err
+	}
+	var pending pendingLogin
+	l.takeCookie(c, flowCookie(q.State), &pending)
+	next := l.page(pending.Return)
+	switch half, err := a.admitPerson(c, l, pending); {
+	case err != nil:
+		c.errorText = err.Error()
+		l.putCookie(c, refusalCookie, text.Shorten(c.errorText, maxRefusal), time.Minute)
+	case pending.Challenge == "":
+		c.setCookie(a.sessions.cookie(c.r, c.who, markOf(l.url)))
+	case pending.Port != 0:
+		next = fmt.Sprintf("http://127.0.0.1:%d/?code=%s", pending.Port, half)
+	default:
+		next = l.page("#/login?code=" + half)
+	}
+	a.logSession(c, "log_in")
+	c.w.Header().Set("Location", next)
+	c.w.WriteHeader(http.StatusSeeOther)
+	return nil
+}
+
+// admitPerson stores a login for whoever the provider confirms, and makes it the caller. It returns the member's half
+// of the token. A browser has no other half, and needs none: its cookie names the hash.
+func (a *API) admitPerson(c *call, l *logins, pending pendingLogin) (half string, err error) {
+	c.who.way = store.WayLogin
+	person, err := l.provider.Finish(c.r.Context(), pending.Flow, c.query)
+	if err != nil {
+		return "", err
+	}
+	c.who.name = person.Name
+	groups := person.Groups
+	if person.Address != "" {
+		groups = append(groups, person.Address)
+	}
+	if who, err := a.vouchedFor(c, person.Name, groups); err != nil {
+		return "", err
+	} else if len(who.rights) == 0 { // strangers would only fill the table of tokens
+		return "", noRole(person)
+	}
+	half, until := login.NewHalf(), time.Now().Add(l.lasts)
+	hash := login.HashOfHalves(pending.Challenge, half)
+	if err := a.createLogin(c, hash, person.Name, groups, until); err != nil {
+		return "", err
+	}
+	c.who.token, c.who.until = hash, until
+	return half, nil
+}
+
+// noRole tells a person what an admin needs to know.
+func noRole(p login.Person) error {
+	reports := "no groups"
+	if len(p.Groups) > 0 {
+		reports = "the groups " + strings.Join(p.Groups, ", ")
+	}
+	if p.Address == "" {
+		reports = "no verified address, and " + reports
+	}
+	return fmt.Errorf("%s has no role in any scope; the provider reports %s", p.Name, reports)
+}
+
+// placePattern matches the query and fragment of a URL.
+var placePattern = regexp.MustCompile(`^[?#][[:graph:]]*$`)
+
+// page returns the URL of a page of the web interface, or of its start if place would lead elsewhere.
+func (l *logins) page(place string) string {
+	if !placePattern.MatchString(place) {
+		place = ""
+	}
+	return l.url + "/ui/" + place
+}
+
+// putCookie stores a value in the browser. It is Lax, so that it comes back with the provider's redirect.
+func (l *logins) putCookie(c *call, name string, value any, lasts time.Duration) {
+	var encoded strings.Builder
+	e := json.NewEncoder(&encoded)
+	e.SetEscapeHTML(false)
+	_ = e.Encode(value) // strings and numbers can always be encoded
+	c.setCookie(&http.Cookie{
+		Name: name, Value: base64.RawURLEncoding.EncodeToString([]byte(encoded.String())), MaxAge: int(lasts.Seconds()),
+		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: strings.HasPrefix(l.url, "https://"),
+	})
+}
+
+// takeCookie reads and deletes such a value, if the browser has sent it.
+func (l *logins) takeCookie(c *call, name string, into any) {
+	if cookie, err := c.r.Cookie(name); err == nil {
+		encoded, _ := base64.RawURLEncoding.DecodeString(cookie.Value)
+		_ = json.Unmarshal(encoded, into) // a damaged cookie is like none
+		l.putCookie(c, name, nil, -time.Second)
+	}
+}
+
+// loginOperations are the routes of this file. They are for people who have no token yet.
+var loginOperations = []operation{
+	{method: "GET", path: "/v1/login", id: "provider", summary: "the identity provider at which people log in, if there is one", response: typeOf[api.Provider](), handler: plain((*API).showProvider), standalone: true},
+	{method: "POST", path: "/v1/login", id: "beginLogin", summary: "begin a login at the identity provider; for the web interface", body: bodyLoginStart, response: typeOf[api.LoginStarted](), handler: plain((*API).beginLogin)},
+	{method: "GET", path: "/v1/callback", id: "finishLogin", summary: "where the identity provider returns the browser", status: http.StatusSeeOther, media: "text/html", handler: withParams((*API).finishLogin)},
+}
