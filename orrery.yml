@@ -129,6 +129,41 @@
 # maximum number of jobs with per-job metrics, in name order; 0 disables them
 #metrics-jobs: 10000
 
+# ---- Login with the company's accounts, and the audit log
+
+# URL of the OpenID Connect provider at which people log in; needs external-url
+#oidc-issuer: ""
+
+# id of the application that is registered there, with external-url and /v1/callback as its redirect URL
+#oidc-client-id: ""
+
+# secret of that application; none for a public client (reloadable)
+#oidc-client-secret: ""
+
+# claim that lists a person's groups, such as roles or realm_access.roles
+#oidc-groups: "groups"
+
+# domain that accounts must belong to, such as example.com; required with Google
+#oidc-domain: ""
+
+# CA certificates of the provider (default: the system's)
+#oidc-ca-file: ""
+
+# how long a login is valid, and so how long a person keeps the roles of a group that they have left
+#login-lasts: 12h
+
+# syslog receiver of this member's audit log, refusals included, as JSON: tls://host:6514 or tcp://host:514
+#audit-to: ""
+
+# CA certificates of that receiver (default: the system's)
+#audit-ca-file: ""
+
+# client certificate for that receiver
+#audit-cert-file: ""
+
+# private key of audit-cert-file
+#audit-key-file: ""
+
 # ---- Jobs on this member
 
 # number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core
@@ -250,7 +285,7 @@
 # send mail only about failures and recoveries (reloadable)
 #mail-only-on-failure: false
 
-# public URL of the web interface, for links in notifications (reloadable)
+# public URL of the web interface, for logins and for links in notifications (reloadable)
 #external-url: ""
 
 # name of this cluster in Alertmanager and PagerDuty alerts, to distinguish jobs of the same name (default: the cluster's id) (reloadable)

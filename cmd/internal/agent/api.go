@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -35,6 +36,11 @@ func (m *member) serveAPI(ctx context.Context, b httpapi.Backend, out error) err
 		return err
 	}
 	m.api = httpapi.New(b, m.apiOptions(tokens, out))
+	setProvider, err := m.prepareLogin(m.cfg)
+	if err != nil {
+		return err
+	}
+	setProvider()
 	m.web = &apiServer{server: httpapi.Server(m.api), tokens: len(tokens)}
 	m.web.server.ErrorLog = slog.NewLogLogger(m.logger("api").Handler(), slog.LevelDebug) // mostly failed TLS handshakes
 	cert, err := certificateOf(m.cfg)
@@ -70,7 +76,7 @@ func (m *member) apiOptions(tokens []httpapi.Token, out error) httpapi.Options {
 		Out: out, TrustedProxies: proxies,
 		Tokens: tokens, Scoped: m.file.get().Scoped, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
 		MaxBody: int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
-		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.logger("api"), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
+		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.withAudit(m.logger("api")), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
 	}
 }
 
@@ -91,6 +97,9 @@ func tokensOf(c config.Config) ([]httpapi.Token, error) {
 // hostsOf returns the host names that the operator uses for members.
 func hostsOf(c config.Config) []string {
 	hosts := slices.Clone(c.HTTPHosts)
+	if external, err := url.Parse(c.ExternalURL); err == nil && external.Host != "" {
+		hosts = append(hosts, external.Hostname())
+	}
 	for _, address := range slices.Concat([]string{c.HTTPAddr, c.AdvertiseAddr}, c.Join, c.RetryJoin) {
 		if host := hostOf(address); httpapi.CheckHost(host) == nil {
 			hosts = append(hosts, host)

@@ -40,6 +40,7 @@ var settings = []setting{
 	{[]string{"plugin-dir"}, (*member).preparePlugins},
 	{[]string{"http-hosts"}, (*member).prepareHosts},
 	{[]string{"trusted-proxies"}, (*member).prepareProxies},
+	{[]string{"oidc-client-secret"}, (*member).prepareLogin},
 	{[]string{"ui"}, (*member).prepareUI},
 	{[]string{"api-token", "api-token-file"}, (*member).prepareTokens},
 }

@@ -245,6 +245,7 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 			_, text := r.ask("GET", "/v1/audit", nil, token)
 			return strings.Contains(text, "192.0.2.7 via 127.0.0.1")
 		}},
+		"oidc-client-secret": {}, // see TestANewClientSecretNeedsNoRestart
 		"ui": {func(c *config.Config) { c.UI = false }, func(r *running) bool {
 			_, text := r.ask("GET", "/ui/", nil)
 			return strings.Contains(text, "This member is running. It serves:")

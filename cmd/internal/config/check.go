@@ -39,6 +39,8 @@ func (c Config) check(p *checks) Problems {
 	c.checkAddresses(p)
 	c.checkCluster(p)
 	c.checkSecurity(p)
+	c.checkLogin(p)
+	c.checkAudit(p)
 	c.checkWork(p)
 	c.checkTelemetry(p)
 	p.oneOf("compat", c.Compat, "", "none", "dkron")
@@ -292,6 +294,7 @@ func together(p *checks, c Config, keys ...string) {
 	given := map[string]string{
 		"tls-ca-file": c.TLSCAFile, "tls-cert-file": c.TLSCertFile, "tls-key-file": c.TLSKeyFile,
 		"tls-http-cert-file": c.TLSHTTPCertFile, "tls-http-key-file": c.TLSHTTPKeyFile,
+		"audit-cert-file": c.AuditCertFile, "audit-key-file": c.AuditKeyFile,
 	}
 	missing := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return given[key] != "" })
 	if len(missing) > 0 && len(missing) < len(keys) {

@@ -61,6 +61,19 @@ type Config struct {
 
 	TrustedProxies []string `koanf:"trusted-proxies"` // see Proxies
 
+	OIDCIssuer       string        `koanf:"oidc-issuer"` // "": nobody logs in at a provider; see Login
+	OIDCClientID     string        `koanf:"oidc-client-id"`
+	OIDCClientSecret string        `koanf:"oidc-client-secret"`
+	OIDCGroups       string        `koanf:"oidc-groups"` // name of a claim
+	OIDCDomain       string        `koanf:"oidc-domain"`
+	OIDCCAFile       string        `koanf:"oidc-ca-file"`
+	LoginLasts       time.Duration `koanf:"login-lasts"`
+
+	AuditTo       string `koanf:"audit-to"` // a syslog receiver; "": none
+	AuditCAFile   string `koanf:"audit-ca-file"`
+	AuditCertFile string `koanf:"audit-cert-file"`
+	AuditKeyFile  string `koanf:"audit-key-file"`
+
 	EnablePrometheus bool `koanf:"enable-prometheus"` // serve /metrics
 	MetricsAnonymous bool `koanf:"metrics-anonymous"` // /metrics without a token
 	MetricsJobs      int  `koanf:"metrics-jobs"`      // maximum number of jobs with their own metrics; 0: none

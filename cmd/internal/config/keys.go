@@ -116,6 +116,19 @@ var keys = []key{
 	{name: "metrics-anonymous", kind: kindBool, help: "serve /metrics without a token"},
 	{name: "metrics-jobs", kind: kindInt, preset: 10_000, help: "maximum number of jobs with per-job metrics, in name order; 0 disables them"},
 
+	{name: "oidc-issuer", help: "URL of the OpenID Connect provider at which people log in; needs external-url"},
+	{name: "oidc-client-id", help: "id of the application that is registered there, with external-url and /v1/callback as its redirect URL"},
+	{name: "oidc-client-secret", reloadable: true, secret: true, help: "secret of that application; none for a public client"},
+	{name: "oidc-groups", preset: "groups", help: "claim that lists a person's groups, such as roles or realm_access.roles"},
+	{name: "oidc-domain", help: "domain that accounts must belong to, such as example.com; required with Google"},
+	{name: "oidc-ca-file", help: "CA certificates of the provider (default: the system's)"},
+	{name: "login-lasts", kind: kindDuration, preset: 12 * time.Hour, help: "how long a login is valid, and so how long a person keeps the roles of a group that they have left"},
+
+	{name: "audit-to", help: "syslog receiver of this member's audit log, refusals included, as JSON: tls://host:6514 or tcp://host:514"},
+	{name: "audit-ca-file", help: "CA certificates of that receiver (default: the system's)"},
+	{name: "audit-cert-file", help: "client certificate for that receiver"},
+	{name: "audit-key-file", help: "private key of audit-cert-file"},
+
 	{name: "slots", kind: kindInt, help: "number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core"},
 	{name: "resources", kind: kindTags, help: "name=amount that jobs can ask of this member with uses, such as gpu=2; cpu and memory are measured unless given; repeatable"},
 	{name: "disable-shell", kind: kindBool, help: "do not run shell jobs"},
@@ -158,7 +171,7 @@ var keys = []key{
 	{name: "mail-subject-prefix", reloadable: true, help: "prefix of the subject"},
 	{name: "mail-require-tls", kind: kindBool, reloadable: true, help: "send mail only over TLS, to a mail server with a valid certificate"},
 	{name: "mail-only-on-failure", kind: kindBool, reloadable: true, help: "send mail only about failures and recoveries"},
-	{name: "external-url", reloadable: true, help: "public URL of the web interface, for links in notifications"},
+	{name: "external-url", reloadable: true, help: "public URL of the web interface, for logins and for links in notifications"},
 	{name: "cluster-name", reloadable: true, help: "name of this cluster in Alertmanager and PagerDuty alerts, to distinguish jobs of the same name (default: the cluster's id)"},
 
 	{name: "statsd-addr", reloadable: true, help: "host:port of a statsd server to send metrics to"},

@@ -21,6 +21,7 @@ var headings = map[string]string{
 	"bind-addr":             "Network. Other members must be able to reach the gossip port (TCP and UDP) and the RPC port",
 	"bootstrap-expect":      "The cluster",
 	"encrypt":               "Security. Without encrypt, an agent only starts with dev or insecure",
+	"oidc-issuer":           "Login with the company's accounts, and the audit log",
 	"slots":                 "Jobs on this member",
 	"timezone":              "Cluster-wide settings: use the same values on all servers",
 	"log-level":             "Logs",
