@@ -16,7 +16,7 @@ func commands() []*cobra.Command {
 		statusCommand(), upcomingCommand(), rehearseCommand(), topCommand(), logsCommand(), jobCommand(), executionCommand(), memberCommand(), raftCommand(), snapshotCommand(), recordingCommand(),
 		bookingCommand(), resourceCommand(), calendarCommand(), pauseCommand(), resumeCommand(), auditCommand(), secretCommand(), notifyCommand(),
 		agentCommand(), reloadCommand(), superviseCommand(), pluginCommand(), rehearsalCommand(), leaveCommand(), healthCommand(),
-		keygenCommand(), tokenCommand(), scopeCommand(), whoamiCommand(), tlsCommand(), versionCommand(), docCommand(), benchCommand(),
+		loginCommand(), logoutCommand(), keygenCommand(), tokenCommand(), scopeCommand(), whoamiCommand(), tlsCommand(), versionCommand(), docCommand(), benchCommand(),
 	}
 }
 

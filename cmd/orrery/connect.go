@@ -53,7 +53,7 @@ func withHint(err error) error {
 	case errors.Is(err, client.ErrNoAgent):
 		return fmt.Errorf("%w: start one, or set --addr", err)
 	case errors.Is(err, client.ErrNoToken):
-		return fmt.Errorf("%w: set ORRERY_TOKEN or --token", err)
+		return fmt.Errorf("%w: run orrery login, or set ORRERY_TOKEN or --token", err)
 	}
 	return err
 }
@@ -100,6 +100,9 @@ func (t *connection) dial() (*client.Client, error) {
 		} else if t.cfg.CAFile == "" {
 			t.cfg.CAFile, t.cfg.ServerName = local.CAFile, local.ServerName
 		}
+	}
+	if t.cfg.Token == "" && !t.public {
+		t.cfg.Token = savedToken(t.cfg.Address)
 	}
 	return client.New(t.cfg)
 }
