@@ -112,7 +112,7 @@ func TestReadersCannotChangeAnything(t *testing.T) {
 	b.Wait(drawn + ` && location.hash === "#/jobs/one"`)
 	b.Says("rita")
 	for _, name := range []string{"Run now", "Disable", "Delete"} {
-		b.Check(name+" says why it cannot be pressed", fmt.Sprintf(`[...document.querySelectorAll("main button")].some((b) => b.textContent === %q && b.getAttribute("aria-disabled") === "true" && b.title.includes("scope"))`, name))
+		b.Check(name+" says why it cannot be pressed", fmt.Sprintf(`[...document.querySelectorAll("main button")].some((b) => b.textContent === %q && b.getAttribute("aria-disabled") === "true" && b.title.includes("role"))`, name))
 	}
 	b.Check("the token is nowhere in the page", fmt.Sprintf(`!document.documentElement.outerHTML.includes(%q) && !document.cookie && !JSON.stringify(localStorage).includes(%q)`, reads, reads))
 

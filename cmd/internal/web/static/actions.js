@@ -18,7 +18,7 @@ export const run = async (job, again) => (await import("./run.js")).askToRun(job
  * @param {string} pause empty: the pause of the whole schedule
  */
 export const resumeButton = (pause) => action({
-  label: "Resume", name: pause ? `Resume ${pause}` : undefined, scope: "write", class: "small", act: async () => (await import("./resume.js")).resume(pause),
+  label: "Resume", name: pause ? `Resume ${pause}` : undefined, role: "write", scope: pause ? undefined : "*", class: "small", act: async () => (await import("./resume.js")).resume(pause),
 });
 
 /**

@@ -3,6 +3,7 @@
 import { resumeButton } from "./actions.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
+import { team } from "./navigation.js";
 import { panel } from "./panel.js";
 import { editAddress, empty, executionAddress, jobAddress, newAddress, period } from "./parts.js";
 import { plural } from "./time.js";
@@ -26,7 +27,7 @@ const kinds = {
 export const definitions = (kind, signal) => panel({
   title: kinds[kind].title, signal, class: "definitions", when: (digest) => digest.cluster || (kind !== "pause" && digest.jobs.length > 0) || (kind === "resource" && (digest.more || digest.executions.length > 0)),
   tools: () => h("a", { class: "button small", href: newAddress(kind) }, `New ${kind}`),
-  load: (signal) => get(`v1/${kind}s`, null, signal),
+  load: (signal) => get(`v1/${kind}s`, { scope: kind !== "resource" && team() }, signal),
   view: (/** @type {NamedView[]} */ all) => (all.length ? h("ul", { class: "rows stacked" }, all.map(row)) : empty(kinds[kind].none)),
 });
 

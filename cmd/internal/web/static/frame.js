@@ -1,12 +1,12 @@
 // The frame around all pages: navigation, banners, account, keyboard shortcuts, and reloading after an upgrade.
 
 import { pauseNotice, resumeButton, resumeChanges } from "./actions.js";
-import { openDialog } from "./dialog.js";
+import { openDialog, toast } from "./dialog.js";
 import { h, s, show } from "./dom.js";
 import { find } from "./find.js";
-import { go } from "./navigation.js";
+import { chooseTeam, go, team } from "./navigation.js";
 import { action } from "./parts.js";
-import { cluster, loadOverview, logout, me, others, watch } from "./state.js";
+import { cluster, loadOverview, logout, may, me, others, watch } from "./state.js";
 import { clock, plural, zone } from "./time.js";
 
 /** @typedef {import("./dom.js").Child} Child */
@@ -62,7 +62,7 @@ function drawBanners() {
   const { overview, error, at } = cluster;
   /** @type {Child[]} */
   const all = [];
-  if (error && me.scope) {
+  if (error && me.name) {
     all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "Not up to date. "), error.message, at && ` Last update: ${clock(at)}.`, " ", h("button", { class: "small", onclick: loadOverview }, "Retry")));
   } else if (overview && !overview.leader) {
     all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "There is no leader, so no job starts. "), `Nothing can be changed until the servers elect one. This is the last state known to ${overview.member}.`));
@@ -74,26 +74,48 @@ function drawBanners() {
   if (widest) all.push(h("p", { class: "banner amber" }, pauseNotice(widest), " ", more.length > 0 && h("a", { href: "#/calendar" }, plural(more.length, "more pause"))));
   if (overview?.writes_paused) {
     all.push(h("p", { class: "banner amber" }, h("b", null, "Jobs cannot be changed. "), "Changes are paused. ",
-      action({ label: "Resume", scope: "write", class: "small", act: resumeChanges })));
+      action({ label: "Resume", role: "write", scope: "*", class: "small", act: resumeChanges })));
   }
   show(banners, all);
 }
 
-/** @param {() => void} redraw */
+/**
+ * drawTools draws the right end of the frame. The choice of team takes the place of the preferences, which move to the menu.
+ * @param {() => void} redraw
+ */
 function drawTools(redraw) {
-  show(tools,
-    h("select", {
-      "aria-label": "Time zone for display", title: "Time zone for display", value: zone.choice,
-      onchange: (/** @type {Event} */ event) => {
-        zone.choice = /** @type {any} */ (event.target).value;
-        redraw();
-      },
-    }, [["local", "Local time"], ["UTC", "UTC"], ["job", "The job’s zone"]].map(([value, text]) => h("option", { value, selected: value === zone.choice }, text))),
-    h("button", { class: "plain", onclick: toggleTheme, "aria-label": "Light or dark theme", title: "Light or dark theme" },
-      s("svg", { viewBox: "0 0 24 24", width: 18, height: 18, "aria-hidden": "true" }, s("path", { d: "M12 3a9 9 0 1 0 9 9 7 7 0 0 1-9-9z" }))),
+  const choice = teamChoice();
+  show(tools, choice || preferences(redraw),
     me.tokens && me.name && h("details", { class: "me" }, h("summary", { title: "Your account" }, me.name),
-      h("div", { class: "menu" }, h("p", null, "Your scope is ", h("b", null, me.scope), ". Connected to ", h("b", null, me.member), "."), h("button", { onclick: async () => { await logout(); location.reload(); } }, "Log out"))));
+      h("div", { class: "menu" }, h("p", null, h("b", null, me.name), ", connected to ", me.member), h("ul", { class: "rows" }, me.roles.map(describeRole)),
+        h("div", { class: "tools" }, me.way !== "proxy" && h("button", { onclick: () => logout().then(() => location.reload(), (error) => toast(error.message, "bad")) }, "Log out"), choice && preferences(redraw)))));
 }
+
+/** teamChoice selects a scope, if the user sees more than one part of the cluster. */
+function teamChoice() {
+  const teams = [...new Set([...me.scopes, team()])].filter(Boolean);
+  const matters = teams.length > 1 || team() || (teams.length > 0 && may("read", "*"));
+  return me.tokens && me.name && matters && h("select", {
+    class: "team", "aria-label": "Team", title: "Show only one team", value: team(), onchange: (/** @type {any} */ event) => chooseTeam(event.target.value),
+  }, ["", ...teams].map((value) => h("option", { value, selected: value === team() }, value || "All teams")));
+}
+
+/** @param {() => void} redraw */
+const preferences = (redraw) => [
+  h("select", {
+    "aria-label": "Time zone for display", title: "Time zone for display", value: zone.choice,
+    onchange: (/** @type {Event} */ event) => {
+      zone.choice = /** @type {any} */ (event.target).value;
+      redraw();
+    },
+  }, [["local", "Local time"], ["UTC", "UTC"], ["job", "The job’s zone"]].map(([value, text]) => h("option", { value, selected: value === zone.choice }, text))),
+  h("button", { class: "plain", onclick: toggleTheme, "aria-label": "Light or dark theme", title: "Light or dark theme" },
+    s("svg", { viewBox: "0 0 24 24", width: 18, height: 18, "aria-hidden": "true" }, s("path", { d: "M12 3a9 9 0 1 0 9 9 7 7 0 0 1-9-9z" }))),
+];
+
+/** @param {typeof me.roles[0]} grant */
+const describeRole = ({ scope, role, group }) => h("li", null, h("span", null, h("b", null, role), ` in ${scope === "*" ? "the whole cluster" : scope}`),
+  group && h("span", { class: "end soft", title: "What gives you this role" }, group === "*" ? "everyone" : group));
 
 const theme = "orrery.theme";
 

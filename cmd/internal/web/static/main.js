@@ -5,9 +5,9 @@ import { dismiss } from "./dialog.js";
 import { escaped, h } from "./dom.js";
 import { initFrame, initKeys, main, mark, reloadIfOutdated } from "./frame.js";
 import { login } from "./login.js";
-import { go, restoreScroll, swapScroll } from "./navigation.js";
+import { go, restoreScroll, swapScroll, team } from "./navigation.js";
 import { empty } from "./parts.js";
-import { forget, identified, identify, initState, loadOverview, watch } from "./state.js";
+import { forget, identified, identify, initState, loadOverview, subject, watch } from "./state.js";
 import { when, zone } from "./time.js";
 
 /** @typedef {import("./navigation.js").Opened} Opened */
@@ -68,7 +68,7 @@ let blocked = false;
 function leave() {
   leaving?.abort();
   current = leaving = null;
-  zone.job = undefined;
+  zone.job = subject.scope = undefined;
   main.removeAttribute("aria-busy");
 }
 
@@ -174,8 +174,24 @@ async function enter() {
   await visit(true);
 }
 
+/** followTeam reopens the page whenever the address names another team. */
+function followTeam() {
+  let shown = team();
+  addEventListener("popstate", () => {
+    if (shown === team()) return;
+    shown = team();
+    forget();
+    loadOverview();
+    visit(true);
+  });
+}
+
 /** start requests the session, the overview and the page's data in parallel, to save round trips. */
 async function start() {
+  if (location.hash.startsWith("#/login?")) {
+    initFrame(() => {});
+    return (await import("./handover.js")).handOver();
+  }
   denied.call = enter;
   const entered = enter();
   identified.then(reloadIfOutdated);
@@ -184,6 +200,7 @@ async function start() {
   initKeys();
   watch(() => mark(current?.part ?? route(location.hash)?.part ?? ""));
   addEventListener("hashchange", () => visit());
+  followTeam();
   await visit();
   when(new Date()); // loads the browser's data for dates while the requests are under way
   await entered;

@@ -20,6 +20,18 @@ export function go(address) {
   location.hash = address;
 }
 
+/** team returns the scope to which lists are limited; "": none. It is in front of the fragment, so every link keeps it. */
+export const team = () => new URLSearchParams(location.search).get("scope") ?? "";
+
+/**
+ * chooseTeam puts a scope into the address, as Back and Forward would.
+ * @param {string} scope
+ */
+export function chooseTeam(scope) {
+  history.pushState(null, "", `${location.pathname}${scope && `?${new URLSearchParams({ scope })}`}${location.hash}`);
+  dispatchEvent(new PopStateEvent("popstate"));
+}
+
 /** patience is how long a page may take to regain its former length, in milliseconds. */
 const patience = 4000;
 

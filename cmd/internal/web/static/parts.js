@@ -238,7 +238,8 @@ export function lasting(at) {
  * action is a button that changes something. If the user may not, or it is not possible now, it is disabled and says why.
  * @param {object} o
  * @param {Child} o.label
- * @param {import("./state.js").Scope} o.scope
+ * @param {import("./state.js").Role} o.role
+ * @param {string} [o.scope] in which the role is needed, if not in that of the page; see hindrance
  * @param {() => unknown} o.act may return a promise, during which the button waits; its error is shown in a toast
  * @param {string} [o.class] such as "primary" or "danger"
  * @param {string} [o.name] the accessible name, if the label is not enough
@@ -247,7 +248,7 @@ export function lasting(at) {
 export function action(o) {
   let why = "";
   const check = () => {
-    why = hindrance(o.scope) || o.not || "";
+    why = hindrance(o.role, o.scope) || o.not || "";
     if (!why) return;
     node.setAttribute("aria-disabled", "true");
     node.title = escaped(why);
@@ -279,15 +280,15 @@ export function action(o) {
  * @param {Child} text what was done, as a sentence
  * @param {() => Promise<Child>} undo takes it back and returns a sentence that says so; if it throws, the
  *   error is shown and the offer stays
- * @param {import("./state.js").Scope} [scope] the scope that undo needs
+ * @param {import("./state.js").Role} [role] the role that undo needs
  */
-export function undoable(text, undo, scope = "write") {
+export function undoable(text, undo, role = "write") {
   const act = async () => {
     const said = await undo();
     offer.close();
     toast(said);
   };
-  const offer = toast(text, "good", { key: "undo", stays: true, button: action({ label: "Undo", scope, class: "small", act }) });
+  const offer = toast(text, "good", { key: "undo", stays: true, button: action({ label: "Undo", role, class: "small", act }) });
 }
 
 /**

@@ -81,7 +81,7 @@ async function book(job, values, query) {
  */
 function follow(job, id) {
   const link = () => h("a", { href: executionAddress(job, id) }, `${job} ${id}`);
-  const cancel = () => action({ label: "Cancel", name: `Cancel ${job} ${id}`, scope: "run", class: "small", act: () => post(jobPath(job, `/executions/${id}/cancel`)) });
+  const cancel = () => action({ label: "Cancel", name: `Cancel ${job} ${id}`, role: "run", class: "small", act: () => post(jobPath(job, `/executions/${id}/cancel`)) });
   const message = toast(["Started ", link(), "."], "good", { key: `run ${job}`, stays: true, button: cancel() });
   let asked = 0;
   async function update() {

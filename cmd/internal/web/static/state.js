@@ -2,15 +2,21 @@
 
 import { get, Problem, request } from "./api.js";
 import { publish, restart, subscribe } from "./live.js";
+import { team } from "./navigation.js";
 import { schedule, zone } from "./time.js";
 
-/** @typedef {"read" | "run" | "write" | "admin"} Scope */
+/** @typedef {"read" | "run" | "write" | "admin"} Role */
 /** @typedef {import("../api").Overview} Overview */
 
-const scopes = ["read", "run", "write", "admin"];
+const ranks = ["read", "run", "write", "admin"];
 
-/** me is the user: the name and the scope of their token, or "" without a session. known is false until the API was asked. */
-export const me = { name: "", scope: "", tokens: false, member: "", known: false };
+const nobody = { name: "", way: "", roles: /** @type {{scope: string, role: string, group?: string}[]} */ ([]), scopes: /** @type {string[]} */ ([]) };
+
+/** me is the user, with their roles and the scopes that they can choose. Without a session, name is "". known is false until the API was asked. */
+export const me = { ...nobody, tokens: false, member: "", known: false };
+
+/** subject is the job or execution that the open page is about. Its scope is "" if it has none, and undefined on other pages. */
+export const subject = { scope: /** @type {string | undefined} */ (undefined) };
 
 let settle = () => {};
 
@@ -42,23 +48,23 @@ export function changed() {
 export async function identify() {
   try {
     const session = await get("v1/session");
-    Object.assign(me, { name: session.name, scope: session.scope, tokens: session.tokens, member: session.member });
+    Object.assign(me, nobody, { roles: [{ scope: "*", role: session.scope }] }, session); // an older release names no roles
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 401) throw error;
-    Object.assign(me, { name: "", scope: "", tokens: true });
+    Object.assign(me, nobody, { tokens: true });
   } finally {
     me.known = true;
     settle();
   }
-  restart(me.scope !== "");
-  if (me.scope) get("v1/cluster/config").then((config) => { zone.cluster = config.zone || "UTC"; changed(); }, () => {});
+  restart(me.name !== "");
+  if (me.name) get("v1/cluster/config").then((config) => { zone.cluster = config.zone || "UTC"; changed(); }, () => {});
   changed();
-  return me.scope !== "";
+  return me.name !== "";
 }
 
 export async function logout() {
   await request("DELETE", "v1/session");
-  Object.assign(me, { name: "", scope: "" });
+  Object.assign(me, nobody);
   forget();
 }
 
@@ -79,14 +85,23 @@ export function forget() {
 }
 
 /**
+ * may reports whether the user has a role in a scope.
+ * @param {Role} role
+ * @param {string} [scope] "" or "*": the whole cluster; undefined: any
+ */
+export const may = (role, scope) => me.roles.some((has) => ranks.indexOf(has.role) >= ranks.indexOf(role) && (scope === undefined || has.scope === scope || has.scope === "*"));
+
+/**
  * hindrance says why an action is not possible now; "" if it is.
- * @param {Scope} scope the scope that it needs
+ * @param {Role} role the role that it needs
+ * @param {string} [scope] as for may; by default that of the page's subject, else the chosen team
  * @returns {string}
  */
-export function hindrance(scope) {
+export function hindrance(role, scope = subject.scope ?? (team() || undefined)) {
   if (!me.known) return "";
-  if (scopes.indexOf(me.scope) < scopes.indexOf(scope)) return me.name ? `Your token “${me.name}” has the scope ${me.scope}; this needs ${scope}.` : "Log in first.";
-  if (scope !== "read" && cluster.overview && !cluster.overview.leader) return "There is no leader: nothing can be changed until the servers elect one.";
+  if (!me.name) return "Log in first.";
+  if (!may(role, scope)) return `This needs the role ${role}${scope === undefined ? "" : scope && scope !== "*" ? ` in scope ${scope}` : " in the whole cluster"}.`;
+  if (role !== "read" && cluster.overview && !cluster.overview.leader) return "There is no leader: nothing can be changed until the servers elect one.";
   return "";
 }
 
@@ -105,17 +120,18 @@ let again = false;
 
 /** loadOverview reloads the state of the cluster. */
 export async function loadOverview() {
-  if (me.known && !me.scope) return;
+  if (me.known && !me.name) return;
   if (asking) {
     again = true;
     return;
   }
   asking = true;
   try {
+    const scope = team();
     /** @type {Overview} */
-    const overview = await get("v1/overview");
+    const overview = await get("v1/overview", { scope });
     if (cluster.overview && pausesOf(cluster.overview) !== pausesOf(overview)) publish({ jobs: [], executions: [], more: false, cluster: true }); // no event says that a pause begins or ends
-    if (me.scope || !me.known) Object.assign(cluster, { overview, at: new Date(), error: null }); // else the session has ended meanwhile
+    if ((me.name || !me.known) && scope === team()) Object.assign(cluster, { overview, at: new Date(), error: null }); // else the session has ended or the team has changed
     schedule.held = !overview.leader ? "there is no leader" : overview.schedule_paused ? "the schedule is paused" : "";
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 401) cluster.error = /** @type {Error} */ (error);
@@ -139,7 +155,8 @@ const every = 10_000;
 export function initState() {
   /** @type {number | undefined} */
   let later;
-  subscribe(() => {
+  subscribe((digest) => {
+    if (digest.cluster && me.tokens) get("v1/session").then((session) => { Object.assign(me, me.name && session); changed(); }, () => {}); // a scope may have changed the roles
     loadOverview();
     clearTimeout(later);
     later = setTimeout(loadOverview, kept); // this response may have been cached before the change

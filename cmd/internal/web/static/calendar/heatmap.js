@@ -153,7 +153,7 @@ export function minutes(answer, { named, more, move }) {
         h("time", { datetime: bucket.at, title: day(at, inZone) }, time),
         h("span", { class: "much", title: plural(bucket.count, "start") }, h("b", null, bucket.count), h("i", { style: { width: `${Math.max(2, Math.round((60 * bucket.count) / most))}px` } })),
         h("span", { class: "why" }, [...bucket.jobs].sort().map((job, i) => [h("span", null, h("a", { href: jobAddress(job) }, job), i < bucket.jobs.length - 1 && ","), " "]), others && ["and ", more ? h("a", { href: more(at) }, others) : others]),
-        bucket.count > 1 && action({ label: "Move…", name: `Move the jobs of ${time}`, class: `small end ${bucket.count < few ? "plain soft" : ""}`, scope: "write", act: () => move(at) }));
+        bucket.count > 1 && action({ label: "Move…", name: `Move the jobs of ${time}`, class: `small end ${bucket.count < few ? "plain soft" : ""}`, role: "write", act: () => move(at) }));
     }))));
 }
 

@@ -4,6 +4,7 @@ import { get, post, request } from "../api.js";
 import { openDialog } from "../dialog.js";
 import { h, show } from "../dom.js";
 import { labelled } from "../form.js";
+import { team } from "../navigation.js";
 import { action, undoable } from "../parts.js";
 import { clock, plural, zone } from "../time.js";
 
@@ -58,7 +59,7 @@ export async function moveMinute(at, filter, changed) {
   /** @param {Date | number | string} time */
   const shown = (time) => clock(new Date(time), inZone, false);
   /** @type {import("../../api").Upcoming} */
-  const due = await get("v1/upcoming", { ...filter, from: at.toISOString(), to: new Date(at.getTime() + 60_000).toISOString(), step: "1m", names: most });
+  const due = await get("v1/upcoming", { ...filter, scope: team(), from: at.toISOString(), to: new Date(at.getTime() + 60_000).toISOString(), step: "1m", names: most });
   const names = [...due.buckets[0]?.jobs ?? []].sort();
   const chosen = new Set(names);
   /** @type {Moved | null} null: not known for the current choice */
@@ -113,7 +114,7 @@ export async function moveMinute(at, filter, changed) {
       }))));
     show(notes, trouble ? h("ul", { class: "mistakes" }, h("li", null, trouble)) : cautions(moves));
     show(footer, h("button", { type: "button", onclick: () => close() }, "Cancel"),
-      action({ label: moves.length ? `Move ${plural(moves.length, "job")}` : "Move", class: "primary", scope: "write", not: moves.length ? "" : "There is nothing to move.", act: async () => {
+      action({ label: moves.length ? `Move ${plural(moves.length, "job")}` : "Move", class: "primary", role: "write", not: moves.length ? "" : "There is nothing to move.", act: async () => {
         try {
           await move(moves, changed);
           close();

@@ -123,10 +123,10 @@ function runs({ running, more }, name) {
 function buttons(known, m, done) {
   if (m.statusText === "failed" || m.statusText === "left") return remove(known, m.Name, m.server, done);
   return [
-    leads(known, m.Name) && action({ label: "Transfer", scope: "admin", class: "small", name: `Transfer leadership from ${m.Name}`, not: servers(known).length > 1 ? "" : "No other server can lead.", act: () => transferLeadership(m.Name, done) }),
+    leads(known, m.Name) && action({ label: "Transfer", role: "admin", scope: "*", class: "small", name: `Transfer leadership from ${m.Name}`, not: servers(known).length > 1 ? "" : "No other server can lead.", act: () => transferLeadership(m.Name, done) }),
     m.draining
-      ? action({ label: "Undrain", scope: "admin", class: "small", name: `Undrain ${m.Name}`, act: () => setDrained(m.Name, false, done) })
-      : action({ label: "Drain", scope: "admin", class: "small", name: `Drain ${m.Name}`, act: () => drain(known, m, done) }),
+      ? action({ label: "Undrain", role: "admin", scope: "*", class: "small", name: `Undrain ${m.Name}`, act: () => setDrained(m.Name, false, done) })
+      : action({ label: "Drain", role: "admin", scope: "*", class: "small", name: `Drain ${m.Name}`, act: () => drain(known, m, done) }),
   ];
 }
 
@@ -184,7 +184,7 @@ async function transferLeadership(name, done) {
  */
 function remove(known, name, server, done) {
   return action({
-    label: "Remove", scope: "admin", class: "small danger", name: `Remove ${name}`,
+    label: "Remove", role: "admin", scope: "*", class: "small danger", name: `Remove ${name}`,
     act: async () => {
       const after = known.peers && server ? verdict(quorum(known.peers.filter((peer) => peer.node !== name), known.members)) : null;
       const confirmed = await confirm(`Remove ${name}?`, [

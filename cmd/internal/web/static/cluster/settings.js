@@ -72,7 +72,7 @@ export const settings = (config) => h("dl", { class: "facts settings" },
  * @param {() => unknown} done
  */
 export const change = (done) => action({
-  label: "Change", scope: "admin", class: "small", name: "Change the settings",
+  label: "Change", role: "admin", scope: "*", class: "small", name: "Change the settings",
   act: async () => {
     const before = await get("v1/cluster/config");
     if (await openDialog("Change the settings", (close) => form(before, close), "settings-form")) {

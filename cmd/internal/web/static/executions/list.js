@@ -3,6 +3,7 @@
 import { get, request } from "../api.js";
 import { scale } from "../density.js";
 import { h } from "../dom.js";
+import { team } from "../navigation.js";
 import { executionAddress, grouped, isBad, isOpen, jobAddress, reasonText, stateLabel } from "../parts.js";
 import { clock, instant, plural, span, when } from "../time.js";
 import { timeline } from "./attempts.js";
@@ -73,7 +74,7 @@ export function feed() {
    * @param {AbortSignal} [signal]
    */
   async function read(filter, limit, from, signal) {
-    const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, limit, before: from, output_size_limit: 1 }, signal });
+    const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, scope: team(), limit, before: from, output_size_limit: 1 }, signal });
     return { runs: runsOf(data), more: headers.get("X-Orrery-More") ?? "" };
   }
 

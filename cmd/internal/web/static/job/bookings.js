@@ -42,7 +42,7 @@ export function bookings(page, job) {
     h("b", null, time(at)),
     h("span", { class: "why" }, h("code", null, key), " ", [values.map(({ name, text }) => `${name}=${text}`).join(" "), source, by && by !== "anonymous" && `by ${by}`].filter(Boolean).join(" · ")),
     h("span", { class: "end" }, execution ? h("a", { href: executionAddress(job, execution) }, `execution ${execution}: ${state}`)
-      : state === "waiting" ? action({ label: "Cancel", name: `Cancel the booking ${key}`, scope: "run", class: "small", act: () => cancel(key) }) : state));
+      : state === "waiting" ? action({ label: "Cancel", name: `Cancel the booking ${key}`, role: "run", class: "small", act: () => cancel(key) }) : state));
 
   /** @param {string} key */
   async function cancel(key) {

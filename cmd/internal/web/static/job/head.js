@@ -44,16 +44,17 @@ export function head(summary, refresh) {
     h("div", { class: "details", "data-key": "details" },
       job.description && h("p", { class: "description" }, linked(job.description)),
       h("p", { class: "soft facts-line" }, h("span", { class: "schedule", title: job.schedule || job.schedule_text }, job.schedule_text || job.schedule || "no schedule"),
+        job.scope && h("span", null, "in scope ", job.scope),
         owner && h("span", null, "owned by ", mail ? h("a", { href: mail }, owner) : owner),
         job.uses && h("span", null, "uses ", Object.entries(job.uses).map(([resource, amount]) => `${resource}: ${amount}`).join(", ")),
         describeNotify(job) && h("span", null, describeNotify(job)),
         job.updated_at && h("span", null, "changed ", h("a", { href: jobAddress(name, "?tab=versions") }, time(job.updated_at, { ago: true }))))),
     h("div", { class: "actions", "data-key": "actions" },
-      action({ label: "Run now", scope: "run", class: "primary", act: () => run(name) }),
+      action({ label: "Run now", role: "run", class: "primary", act: () => run(name) }),
       h("a", { class: "button", href: jobAddress(name, "/edit") }, "Edit"),
-      action({ label: job.disabled ? "Enable" : "Disable", scope: "write", act: () => setDisabled(name, !job.disabled, refresh) }),
+      action({ label: job.disabled ? "Enable" : "Disable", role: "write", act: () => setDisabled(name, !job.disabled, refresh) }),
       h("a", { class: "button", href: `#/new?copy=${encodeURIComponent(name)}` }, "Copy"),
-      action({ label: "Delete", scope: "write", class: "danger", act: () => remove(job) })),
+      action({ label: "Delete", role: "write", class: "danger", act: () => remove(job) })),
   ];
 }
 

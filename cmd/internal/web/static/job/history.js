@@ -67,7 +67,7 @@ export function history(page, job) {
         shown.length === 0
           ? (filtered ? empty("No execution matches.", h("button", { class: "small", onclick: () => page.setQuery({ state: null, cause: null, member: null }) }, "Show all")) : empty("It has never run."))
           : h("ul", { class: "rows history", onpointerleave: () => fresh > 0 && list.redraw() }, spans(shown).map((part) => (part.length > 1 || part[0].state === "skipped" ? skipped(part, job) : row(part[0], job)))),
-        before && action({ label: "Show more", scope: "read", class: "more", act: older }),
+        before && action({ label: "Show more", role: "read", class: "more", act: older }),
       ];
     },
   });

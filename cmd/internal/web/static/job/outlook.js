@@ -38,9 +38,9 @@ export const outlook = (page, name) => panel({
 export function dueActions(job, due) {
   const not = due ? "" : "The job is not due.";
   return h("div", { class: "due-actions" },
-    action({ label: "Skip next", scope: "write", class: "small", not, act: () => pause(job.name, "/skip") }),
-    action({ label: "Disable until…", scope: "write", class: "small", not, act: () => disableUntil(job) }),
-    action({ label: "Backfill…", scope: "run", class: "small", act: () => backfill(job) }));
+    action({ label: "Skip next", role: "write", class: "small", not, act: () => pause(job.name, "/skip") }),
+    action({ label: "Disable until…", role: "write", class: "small", not, act: () => disableUntil(job) }),
+    action({ label: "Backfill…", role: "run", class: "small", act: () => backfill(job) }));
 }
 
 /**
@@ -99,5 +99,5 @@ function progress({ job, total, waiting, running, failed }) {
   }
   return h("p", { class: "banner backfill", "data-key": "backfill" },
     h("span", null, h("a", { href: jobAddress(job, "?cause=backfill") }, "Backfill"), `: ${ended} of ${total} ended`, failed > 0 && h("b", { class: "bad" }, `, ${failed} failed`), `, ${running} running`),
-    h("progress", { max: total, value: ended, "aria-label": "Backfill" }), action({ label: "Cancel…", name: "Cancel the backfill…", scope: "run", class: "small", act: cancel }));
+    h("progress", { max: total, value: ended, "aria-label": "Backfill" }), action({ label: "Cancel…", name: "Cancel the backfill…", role: "run", class: "small", act: cancel }));
 }

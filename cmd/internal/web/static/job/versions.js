@@ -28,7 +28,7 @@ export function versions(page, job) {
         h("a", { href: address(open === one.version ? 0 : one.version), "aria-expanded": String(open === one.version) }, `Version ${one.version}`),
         h("span", { class: "soft" }, time(one.written_at, { ago: true }), one.by && one.by !== "anonymous" && ` by ${one.by}`),
         h("span", { class: "why" }, one.changed?.length ? one.changed.map((field) => [h("code", null, field), " "]) : i === all.length - 1 ? (one.version === 1 ? "created" : "oldest version kept") : "nothing changed"),
-        h("span", { class: "end" }, i === 0 ? h("span", { class: "soft" }, "current") : action({ label: "Restore", class: "small", scope: "write", name: `Restore version ${one.version}`, act: () => restore(one, all[0]) })),
+        h("span", { class: "end" }, i === 0 ? h("span", { class: "soft" }, "current") : action({ label: "Restore", class: "small", role: "write", name: `Restore version ${one.version}`, act: () => restore(one, all[0]) })),
         open === one.version && compared(one, all))));
     },
   });

@@ -115,7 +115,7 @@ export async function bulk(action, jobs, done, earlier = []) {
     else if (already) toast(text);
     if (results.every((result) => result.done)) return;
   } else if (action === "run" && changed.length) {
-    const message = toast(text, "good", { key: "run many", stays: true, button: button({ label: "Cancel them", scope: "run", class: "small", act: async () => {
+    const message = toast(text, "good", { key: "run many", stays: true, button: button({ label: "Cancel them", role: "run", class: "small", act: async () => {
       toast(await cancel(changed));
       message.close();
     } }) });

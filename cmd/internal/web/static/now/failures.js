@@ -122,7 +122,7 @@ const row = (job) => h("li", { "data-key": job.job, "data-row": true, class: job
   strip(job.recent, job.job),
   h("div", { class: "end" },
     job.execution && h("a", { class: "button", href: executionAddress(job.job, job.execution), "aria-label": `Log of ${job.job}` }, "Log"),
-    action({ label: "Run again", scope: "run", name: `Run again: ${job.job}`, not: job.resolved === "deleted" ? "The job was deleted." : "", act: () => run(job.job, job.execution) })));
+    action({ label: "Run again", role: "run", scope: job.scope ?? "", name: `Run again: ${job.job}`, not: job.resolved === "deleted" ? "The job was deleted." : "", act: () => run(job.job, job.execution) })));
 
 /**
  * direction compares the failures of the latest period with those of the one before. A change counts from

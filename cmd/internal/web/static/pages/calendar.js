@@ -6,6 +6,7 @@ import { moveMinute } from "../calendar/move.js";
 import { definitions } from "../definitions.js";
 import { h, show } from "../dom.js";
 import { subscribe } from "../live.js";
+import { team } from "../navigation.js";
 import { panel } from "../panel.js";
 import { addDays, clock, day, fields, hour, hourOf, midnight, plural, zone } from "../time.js";
 
@@ -77,7 +78,7 @@ export function open(page) {
     const length = steps[step];
     const passed = length * Math.floor((Date.now() - from.getTime()) / length); // already over
     const begin = new Date(from.getTime() + Math.max(0, Math.min(passed, to.getTime() - from.getTime() - length)));
-    return get("v1/upcoming", { from: begin.toISOString(), to: to.toISOString(), step, names, ...filter() }, signal);
+    return get("v1/upcoming", { from: begin.toISOString(), to: to.toISOString(), step, names, scope: team(), ...filter() }, signal);
   };
 
   const said = h("p", { class: "soft", role: "status" });

@@ -7,10 +7,11 @@ import { change, settings } from "../cluster/settings.js";
 import { definitions } from "../definitions.js";
 import { confirm } from "../dialog.js";
 import { h, show } from "../dom.js";
+import { team } from "../navigation.js";
 import { panel } from "../panel.js";
 import { action, empty, executionAddress, jobAddress, time } from "../parts.js";
 import { resume as resumeSchedule } from "../resume.js";
-import { cluster, identified, loadOverview, me, watch } from "../state.js";
+import { cluster, identified, loadOverview, may, watch } from "../state.js";
 import { plural } from "../time.js";
 
 /** @typedef {import("../cluster/members.js").Known} Known */
@@ -53,7 +54,7 @@ export async function open(page) {
     drawPauses(pauses);
     show(body,
       h("p", null, "All jobs, their history and the settings in one file. Passwords in job definitions are readable in it; those set with ", h("code", null, "orrery secret"), " are not."),
-      action({ label: "Download", scope: "admin", act: () => h("a", { href: address("v1/snapshot"), download: "" }).click() }),
+      action({ label: "Download", role: "admin", scope: "*", act: () => h("a", { href: address("v1/snapshot"), download: "" }).click() }),
       h("p", { class: "soft" }, "To restore it: ", h("code", null, "orrery snapshot restore FILE")));
     members.redraw();
     config.redraw();
@@ -110,7 +111,7 @@ function drawPauses(node) {
   /** @param {string} title @param {boolean} paused @param {string} now @param {string} means @param {string} pause its path @param {() => Promise<void>} resume */
   const one = (title, paused, now, means, pause, resume) => h("li", null, h("span", null, h("b", null, title), " ", now),
     h("span", { class: "end" }, action({
-      label: paused ? "Resume" : "Pause", scope: "write", class: paused ? "small primary" : "small", name: `${paused ? "Resume" : "Pause"}: ${title}`,
+      label: paused ? "Resume" : "Pause", role: "write", scope: "*", class: paused ? "small primary" : "small", name: `${paused ? "Resume" : "Pause"}: ${title}`,
       act: async () => {
         if (paused) return resume();
         if (!(await confirm(`Pause: ${title.toLowerCase()}?`, means, "Pause"))) return;
@@ -135,6 +136,7 @@ const words = /** @type {Record<string, string>} */ ({
   put_calendar: "saved the calendar", delete_calendar: "deleted the calendar", put_pause: "saved the pause", delete_pause: "deleted the pause", resume_pause: "ended the pause", cancel_backfill: "cancelled the backfill of",
   put_resource: "saved the resource", delete_resource: "deleted the resource", retry_execution: "retried", mark_done: "marked as done", cancel_booking: "cancelled a booking of",
   set_secret: "set the secret", remove_secret: "removed the secret", leave: "made a member leave", join: "made a member rejoin", drain_member: "drained", undrain_member: "undrained", remove_member: "removed the member", remove_server: "removed the raft server",
+  log_in: "logged in", end_login: "ended a login of", put_scope: "saved the scope", delete_scope: "deleted the scope", create_token: "created the token", revoke_token: "revoked the token",
   transfer_leadership: "transferred leadership", take_snapshot: "took a snapshot", save_recording: "saved the recording of", restore_snapshot: "restored a snapshot",
 });
 
@@ -145,11 +147,12 @@ const words = /** @type {Record<string, string>} */ ({
  */
 export function audit(page, who) {
   let shown = pageSize;
+  const isAdmin = () => may("admin", team() || undefined);
   const list = panel({
-    title: "Audit log", signal: page.signal, class: "audit", when: (digest) => me.scope === "admin" && (digest.more || digest.cluster || digest.jobs.length > 0),
+    title: "Audit log", signal: page.signal, class: "audit", when: (digest) => isAdmin() && (digest.more || digest.cluster || digest.jobs.length > 0),
     load: async (signal) => {
-      if (me.scope !== "admin") return null;
-      const { data, headers } = await request("GET", "v1/audit", { query: { who: who(), _start: 0, _end: shown }, signal });
+      if (!isAdmin()) return null;
+      const { data, headers } = await request("GET", "v1/audit", { query: { who: who(), scope: team(), _start: 0, _end: shown }, signal });
       return { rows: /** @type {Row[]} */ (data), total: Number(headers.get("X-Total-Count") ?? data.length) };
     },
     tools: () => who() && h("button", { type: "button", class: "small", onclick: () => page.setQuery({ who: null }, { push: true }), "aria-label": `Not only ${who()}` }, h("span", { class: "soft" }, "only"), who(), h("span", { "aria-hidden": "true" }, "×")),

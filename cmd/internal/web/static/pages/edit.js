@@ -10,7 +10,7 @@ import { preview } from "../edit/preview.js";
 import { templates } from "../edit/templates.js";
 import { testRun } from "../edit/test.js";
 import { subscribe } from "../live.js";
-import { go } from "../navigation.js";
+import { go, team } from "../navigation.js";
 import { notifyBoxes } from "../notifications.js";
 import { action, empty, jobAddress, newAddress, sections, time } from "../parts.js";
 import { rehearse } from "../rehearse/form.js";
@@ -64,7 +64,8 @@ async function initialText(subject, query, signal) {
   const copied = query.get("copy");
   if (copied) return { text: (await definitionOf({ kind: "job", name: copied }, signal)).text.replace(/^name:.*$/m, `name: ${copied}-copy`), version: "" };
   const [, text] = templates[query.get("template") ?? ""] ?? templates[""];
-  return { text: query.get("yaml") ?? text.replace("JOB", query.get("job") ?? "JOB"), version: "" };
+  const scoped = team() ? text.replace(/^(name|calendar|pause):.*\n/, (first) => `${first}scope: ${team()}\n`) : text;
+  return { text: query.get("yaml") ?? scoped.replace("JOB", query.get("job") ?? "JOB"), version: "" };
 }
 
 /**
@@ -126,7 +127,7 @@ function form(page, subject, began) {
       throw new Error("Not saved: there are mistakes in the text.");
     }
     if (isList(text) || !name) return leave("Saved.", { kind, name: "" });
-    leave([`${name} saved. `, kind === "job" && action({ label: "Run it now", class: "small", scope: "run", act: () => run(name) })], { kind, name });
+    leave([`${name} saved. `, kind === "job" && action({ label: "Run it now", class: "small", role: "run", act: () => run(name) })], { kind, name });
   }
 
   async function remove() {
@@ -170,12 +171,12 @@ function form(page, subject, began) {
     const now = await definitionOf(subject).catch(() => null);
     if (!now || page.signal.aborted || saved || now.version === began.version) return;
     if (now.text === began.text) began = now; // it was disabled or enabled, or written as it was
-    else show(notes, h("p", { class: "banner amber", role: "status" }, `${subject.name} has changed since you opened it. `, action({ label: "Show", class: "small", scope: "read", act: resolveConflict })));
+    else show(notes, h("p", { class: "banner amber", role: "status" }, `${subject.name} has changed since you opened it. `, action({ label: "Show", class: "small", role: "read", act: resolveConflict })));
   }, page.signal);
 
-  const saving = action({ label: "Save", class: "primary", scope: "write", act: save });
+  const saving = action({ label: "Save", class: "primary", role: "write", act: save });
   saving.title ||= "Ctrl S";
-  const testing = action({ label: "Test run", scope: "write", act() {
+  const testing = action({ label: "Test run", role: "write", act() {
     if (isList(field.text())) throw new Error("A test run takes one job, and this text has several.");
     return test.start(field.text());
   } });
@@ -200,7 +201,7 @@ function form(page, subject, began) {
     h("div", { class: "head" }, h("div", null, h("h1", null, subject.name ? ["Edit ", h("a", { href: home(subject) }, subject.name)] : `New ${subject.kind}`)),
       h("div", { class: "actions" }, h("a", { class: "button", href: home(subject) }, "Cancel"),
         h("button", { type: "button", title: "Compare tomorrow with and without this change; nothing is started", onclick: () => rehearse(field.text()) }, "Rehearse it"),
-        isJob ? testing : subject.name && action({ label: "Delete", class: "danger", scope: "write", act: remove }), saving)),
+        isJob ? testing : subject.name && action({ label: "Delete", class: "danger", role: "write", act: remove }), saving)),
     !subject.name && !page.query.has("copy") && !page.query.has("yaml") && h("div", { class: "templates", role: "navigation", "aria-label": "Templates" },
       Object.entries(templates).map(([key, [name, text]]) => sections[subjectOf(text).kind] === sections[subject.kind] && h("a", { class: "button small", href: newAddress(subject.kind, key), "aria-current": key === chosen ? "true" : null }, name))),
     notes,

@@ -11,6 +11,7 @@ import { plain } from "../output/ansi.js";
 import { outputPanel } from "../output/panel.js";
 import { panel } from "../panel.js";
 import { action, badge, editAddress, empty, executionAddress, isBad, isOpen, jobAddress, lasting, strip, time, timed, took } from "../parts.js";
+import { subject } from "../state.js";
 import { instant, plural, span } from "../time.js";
 
 /** @typedef {import("../dom.js").Child} Child */
@@ -59,6 +60,7 @@ export function open(page) {
       const [parts, why] = await Promise.all([get(path, { output_size_limit: 1 }, signal).catch(gone), get(`${path}/why`, null, signal).catch(() => null)]);
       if (!parts) return (loaded = null);
       loaded = { parts, why, part: chosen(parts) };
+      if (!page.signal.aborted) subject.scope = loaded.part.scope ?? "";
       page.title(`${loaded.part.job_name} ${id}`);
       output.update(loaded.part, query);
       if (!around) loadNeighbours(loaded.part);
@@ -146,16 +148,16 @@ function head(loaded, id, around) {
       why?.rule && h("p", { class: "soft" }, "Decided by ", h("code", null, why.rule), why.unsaid ? ", which is the default." : ", set in the job.")),
     h("div", { class: "actions" },
       open && action({
-        label: "Cancel", scope: "run", class: "danger",
+        label: "Cancel", role: "run", class: "danger",
         act: async () => {
           if (!(await confirm(`Cancel execution ${id} of ${job}?`, part.attempts?.length ? "It is stopped on all its members and not retried." : "It will not start.", "Cancel the execution", { danger: true, stay: "Go back" }))) return;
           await post(jobPath(job, `/executions/${encodeURIComponent(id)}/cancel`));
           toast("Cancelling.");
         },
       }),
-      repairable && (failed || Boolean(part.children?.length)) && action({ label: failed ? "Retry" : "Retry what failed after it", scope: "run", act: async () => (await repairs()).retry(parts) }),
-      repairable && failed && action({ label: "Mark as done", scope: "run", act: async () => (await repairs()).markDone(part) }),
-      action({ label: open ? "Run another" : "Run again", scope: "run", act: async () => { const next = await run(job, id); if (next) go(executionAddress(job, next)); } })));
+      repairable && (failed || Boolean(part.children?.length)) && action({ label: failed ? "Retry" : "Retry what failed after it", role: "run", act: async () => (await repairs()).retry(parts) }),
+      repairable && failed && action({ label: "Mark as done", role: "run", act: async () => (await repairs()).markDone(part) }),
+      action({ label: open ? "Run another" : "Run again", role: "run", act: async () => { const next = await run(job, id); if (next) go(executionAddress(job, next)); } })));
 }
 
 /**

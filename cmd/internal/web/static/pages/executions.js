@@ -44,7 +44,7 @@ export function open(page) {
           byJob(shown, { ...shownPeriod(shown), all: allJobs, more: () => { allJobs = true; list.redraw(); } }))),
         h("div", { class: "executions-news", role: "status" }, fresh > 0 && h("button", { class: "small", onclick: renew }, `Show ${fresh} new`), cancelChosen()),
         shown.length > 0 ? h("ul", { class: "rows all-runs", onpointerleave: () => fresh > 0 && renew() }, shown.slice(0, rows).map((run) => row(run, chosen, list.redraw))) : nothing(),
-        (shown.length > rows || all.more) && action({ label: "Older", scope: "read", class: "older", act: older }),
+        (shown.length > rows || all.more) && action({ label: "Older", role: "read", class: "older", act: older }),
       ];
     },
   });
@@ -79,7 +79,7 @@ export function open(page) {
 
   function cancelChosen() {
     const runs = all.runs.filter((run) => chosen.has(run.id) && isLive(run));
-    return runs.length > 0 && action({ label: `Cancel ${plural(runs.length, "execution")}`, scope: "run", class: "danger small", act: async () => {
+    return runs.length > 0 && action({ label: `Cancel ${plural(runs.length, "execution")}`, role: "run", class: "danger small", act: async () => {
       await cancel(runs);
       chosen.clear();
       list.redraw();

@@ -13,14 +13,14 @@ import { versions } from "../job/versions.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
 import { copy, empty, isBad, isOpen, jobAddress } from "../parts.js";
-import { watch } from "../state.js";
+import { subject, watch } from "../state.js";
 import { plural, zone } from "../time.js";
 import { yaml } from "../yaml.js";
 
 /** @typedef {import("../../api").Job} Job */
 /** @typedef {import("../job/head.js").Summary} Summary */
 /** @typedef {import("../../api").Execution} Execution */
-/** @typedef {import("../navigation.js").Opened & {redraw?: () => void}} Tab redraw is called when the job's zone becomes known */
+/** @typedef {import("../navigation.js").Opened & {redraw?: () => void}} Tab redraw is called when the job's zone and scope become known */
 
 /** tail is how much of a failed run's output is read, in bytes: enough for its last lines. */
 const tail = 2000;
@@ -48,9 +48,10 @@ export function open(page) {
       rest.hidden = !summary;
       if (!summary) return gone(name);
       page.title(summary.job.displayname || name);
-      if (zone.job !== zoneOf(summary.job)) {
+      if (zone.job !== zoneOf(summary.job) || subject.scope !== (summary.job.scope ?? "")) {
         zone.job = zoneOf(summary.job);
-        for (const tab of Object.values(opened)) tab.redraw?.();
+        subject.scope = summary.job.scope ?? "";
+        for (const part of [due, notices, booked, ...Object.values(opened)]) part.redraw?.();
       }
       show(chartBody, chart(runsOf(summary.runs).slice(0, 20), name));
       return head(summary, () => top.refresh());

@@ -6,16 +6,16 @@ import { filterOf, filters } from "../jobs/filters.js";
 import { first, jobRow, listing } from "../jobs/list.js";
 import { bulk, selection } from "../jobs/selection.js";
 import { subscribe } from "../live.js";
-import { go } from "../navigation.js";
+import { go, team } from "../navigation.js";
 import { panel } from "../panel.js";
 import { action, empty } from "../parts.js";
-import { hindrance, watch } from "../state.js";
+import { hindrance, me, watch } from "../state.js";
 import { plural } from "../time.js";
 
 /** @typedef {import("../jobs/list.js").Row} Row */
 
 /** fields are what a row shows. */
-const fields = "name,displayname,schedule,schedule_text,timezone,owner,disabled,status,next,last_success,last_error,labels,recent,running,waiting";
+const fields = "name,displayname,schedule,schedule_text,timezone,owner,disabled,status,next,last_success,last_error,labels,scope,recent,running,waiting";
 
 /** pause is the shortest time between two refreshes, in milliseconds. */
 const pause = 2000;
@@ -46,9 +46,16 @@ export function open(page) {
   });
   const chosen = selection(() => list.rows.filter((row) => !row.gone).map((row) => row.name), () => draw());
 
+  /** selected is the filter with the team, both for the list and for actions on all of it. */
+  const selected = () => {
+    const all = filterOf(query);
+    if (team()) all.set("metadata[orrery/scope]", team());
+    return all;
+  };
+
   /** @param {Record<string, string>} more */
   const asked = (more) => {
-    const all = filterOf(query);
+    const all = selected();
     for (const name of ["_sort", "_order"]) if (query.get(name)) all.set(name, query.get(name) ?? "");
     for (const [name, value] of Object.entries(more)) all.set(name, value);
     return all;
@@ -120,10 +127,10 @@ export function open(page) {
     const names = chosen.names;
     const n = chosen.all ? list.total : names.length;
     marked.hidden = n === 0;
-    const jobs = chosen.all ? { names: list.rows.map((row) => row.name), filter: String(filterOf(query)), count: n } : { names, count: n };
+    const jobs = chosen.all ? { names: list.rows.map((row) => row.name), filter: String(selected()), count: n } : { names, count: n };
     const whole = !chosen.all && list.total > list.rows.length && list.rows.every((row) => row.gone || chosen.has(row.name));
-    /** @param {import("../jobs/selection.js").Action} what @param {string} label @param {import("../state.js").Scope} scope */
-    const button = (what, label, scope) => action({ label, scope, class: what === "delete" ? "danger" : "", act: () => bulk(what, jobs, () => {
+    /** @param {import("../jobs/selection.js").Action} what @param {string} label @param {import("../state.js").Role} role */
+    const button = (what, label, role) => action({ label, role, class: what === "delete" ? "danger" : "", act: () => bulk(what, jobs, () => {
       chosen.clear();
       reload(true);
     }) });
@@ -135,7 +142,7 @@ export function open(page) {
     ]);
   }
 
-  const more = action({ label: "Show the next 100", scope: "read", act: async () => { await list.more(page.signal); draw(); } });
+  const more = action({ label: "Show the next 100", role: "read", act: async () => { await list.more(page.signal); draw(); } });
   const near = new IntersectionObserver((escaped) => escaped.some((entry) => entry.isIntersecting) && list.rows.length < scrolled && more.click(), { rootMargin: "800px" });
   near.observe(more);
 
@@ -173,14 +180,15 @@ export function open(page) {
   subscribe((digest) => (digest.more || digest.jobs.length > 0 || digest.executions.some((x) => drawn.has(x.job_name))) && renew(), page.signal);
   page.signal.addEventListener("abort", () => near.disconnect());
 
-  let hindered = hindrance("run");
+  const rights = () => hindrance("run") + JSON.stringify(me.roles);
+  let drawnWith = rights();
   watch(() => {
-    if (hindered !== hindrance("run")) { // the rows have buttons
-      hindered = hindrance("run");
+    if (drawnWith !== rights()) { // the rows have buttons
+      drawnWith = rights();
       for (const known of drawn.values()) known.row = null;
       drawRows();
     }
-    show(create, action({ label: "New job", scope: "write", class: "primary", act: () => go("#/new") }));
+    show(create, action({ label: "New job", role: "write", class: "primary", act: () => go("#/new") }));
     drawMarked();
   }, page.signal);
   show(bar, filters(page, query));

@@ -3,6 +3,7 @@
 import { get } from "../api.js";
 import { density, scale } from "../density.js";
 import { h, show } from "../dom.js";
+import { team } from "../navigation.js";
 import { failing, trend } from "../now/failures.js";
 import { panel } from "../panel.js";
 import { dueIn, empty, executionAddress, jobAddress, lasting, time } from "../parts.js";
@@ -36,13 +37,13 @@ export function open(page) {
   const changed = (/** @type {import("../live.js").Digest} */ digest) => digest.more || digest.executions.length > 0;
   const running = panel({
     title: "Running", signal: page.signal, when: changed,
-    load: (signal) => get("v1/executions", { limit: 50, state: "running,cancelling" }, signal),
+    load: (signal) => get("v1/executions", { limit: 50, state: "running,cancelling", scope: team() }, signal),
     view: (/** @type {Execution[]} */ all) => all.length === 0 ? empty("Nothing is running.") : h("ul", { class: "rows" }, all.map((x) => h("li", { "data-key": x.id, "data-row": true },
       h("a", { href: executionAddress(x.job_name, x.id) }, x.job_name), h("span", { class: "soft" }, x.node_name), h("span", { class: "end" }, "for ", lasting(x.started_at))))),
   });
   const waiting = panel({
     title: "Waiting", signal: page.signal, when: changed,
-    load: (signal) => get("v1/executions", { limit: 50, state: "queued,backoff" }, signal),
+    load: (signal) => get("v1/executions", { limit: 50, state: "queued,backoff", scope: team() }, signal),
     view: (/** @type {Execution[]} */ all) => all.length === 0 ? empty("Nothing is waiting.") : h("ul", { class: "rows stacked" }, all.map((x) => h("li", { "data-key": x.id, "data-row": true },
       h("a", { href: executionAddress(x.job_name, x.id) }, x.job_name), h("span", { class: "why" }, x.retry_at ? ["retries ", time(x.retry_at, { ago: true })] : (x.waits_for ?? x.reason ?? "")), h("span", { class: "end" }, time(x.created_at, { ago: true }))))),
   });
@@ -50,7 +51,7 @@ export function open(page) {
     title: "Due next", signal: page.signal, tools: () => h("a", { href: "#/rehearse" }, "What happens tomorrow?"), when: (digest) => digest.more || digest.jobs.length > 0,
     load: (signal) => {
       const from = new Date();
-      return get("v1/upcoming", { from: from.toISOString(), to: new Date(from.getTime() + ahead).toISOString(), step: "1m" }, signal);
+      return get("v1/upcoming", { from: from.toISOString(), to: new Date(from.getTime() + ahead).toISOString(), step: "1m", scope: team() }, signal);
     },
     view: (/** @type {import("../../api").Upcoming} */ upcoming) => {
       const from = new Date(upcoming.from);

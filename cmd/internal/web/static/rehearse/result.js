@@ -154,7 +154,7 @@ export function suggestion({ moves, days }, changed) {
   post("v1/jobs:move", { moves }, { dry_run: true }).then((plan) => show(notes, cautions(plan.moves)), () => {}); // readers may not ask; the move itself reports errors
   return h("section", { class: "panel framed suggested" },
     h("header", null, h("h2", null, `Suggestion: start ${plural(moves.length, "job")} later`),
-      h("div", { class: "tools" }, action({ label: `Move ${plural(moves.length, "job")}`, class: "primary", scope: "write", act: () => move(moves, changed) }))),
+      h("div", { class: "tools" }, action({ label: `Move ${plural(moves.length, "job")}`, class: "primary", role: "write", act: () => move(moves, changed) }))),
     h("div", { class: "body" }, checked && h("p", { class: "soft" }, checked), notes,
       h("div", { class: "moves", tabindex: 0, role: "region", "aria-label": "Suggested schedules" }, h("table", null,
         h("thead", null, h("tr", null, h("th", null, "Job"), h("th", null, "Now"), h("th", null, "Suggested"), h("th", null, "New schedule"))),
