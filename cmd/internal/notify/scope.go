@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -109,8 +108,7 @@ func (s *Sender) secret(ctx context.Context, scope *orrery.Scope, name string) (
 		return "", err
 	}
 	for _, secret := range found.GetSecrets() {
-		usable := secret.GetScope() == scope.Name || secret.GetScope() == "" && slices.Contains(scope.Secrets, name)
-		if usable && !secret.GetAdmin() && s.cfg.OpenSecret != nil {
+		if orrery.MayUseSecret(scope.Name, scope, name, secret.GetScope()) && !secret.GetAdmin() && s.cfg.OpenSecret != nil {
 			value, err := s.cfg.OpenSecret(name, secret.GetSealed())
 			return strings.TrimSpace(value), err
 		}
