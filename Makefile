@@ -13,8 +13,8 @@ ci: ## run all checks, as CI does
 	.ci/run
 
 .PHONY: test-long
-test-long: ## run the tests that go test ./... skips: real clusters under faults, and browser tests
-	LONG=1 go test -timeout 30m $$(git grep -l 'longtest\.Only' -- '*_test.go' ':!cmd/internal/lab/sandbox' | xargs -n1 dirname | sort -u | sed 's|^|./|')
+test-long: ## run the tests that go test ./... skips: real clusters under faults, and browser tests; RUN=regexp selects some
+	LONG=1 go test -timeout 30m -run '$(RUN)' $$(git grep -l 'longtest\.Only' -- '*_test.go' ':!cmd/internal/lab/sandbox' | xargs -n1 dirname | sort -u | sed 's|^|./|')
 
 .PHONY: sandbox
 sandbox: ## build the agent for the sandbox and print its path; otherwise the first run builds it
