@@ -117,17 +117,23 @@ MAILTO=COPY-failure
 	g.do("job import crontab --job upload --apply "+filepath.Join(g.dir, "cron.d", "watched"), `update +upload`)
 	g.do("job get upload", "shell: /bin/bash")
 	g.do("logs --failed upload", "disk full")
+	g.ping("ping/upload", "")
+	g.poll(func() error { _, err := g.try("", "status", exitFailed, "upload runs on both sides"); return err })
+}
+
+func (g guarded) ping(path, output string) {
+	response, err := http.Post(g.url+"/ping/"+path, "text/plain", strings.NewReader(output))
+	if err != nil {
+		g.Fatal(err)
+	}
+	response.Body.Close()
 }
 
 func TestImportedChecksAcceptTheirPings(t *testing.T) {
 	g := newGuarded(t, "ping")
 	g.pipe("", "job import healthchecks testdata/checks.json --apply", exitFailed, "1 skipped")
 	for path, job := range map[string]string{"5b1e7c52-9d1a-4a53-8f0e-2c7a41d0e6b9": "db-dump", "ping/sync": "sync"} {
-		response, err := http.Post(g.url+"/ping/"+path+"/fail", "text/plain", strings.NewReader("disk full"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		response.Body.Close()
+		g.ping(path+"/fail", "disk full")
 		g.until("logs --failed "+job, "disk full")
 	}
 }
