@@ -14,7 +14,7 @@ import (
 func commands() []*cobra.Command {
 	return []*cobra.Command{
 		statusCommand(), upcomingCommand(), rehearseCommand(), topCommand(), logsCommand(), jobCommand(), executionCommand(), memberCommand(), raftCommand(), snapshotCommand(), recordingCommand(),
-		bookingCommand(), resourceCommand(), calendarCommand(), pauseCommand(), resumeCommand(), auditCommand(), secretCommand(), notifyCommand(),
+		bookingCommand(), resourceCommand(), calendarCommand(), pauseCommand(), resumeCommand(), auditCommand(), secretCommand(), notifyCommand(), mcpCommand(),
 		agentCommand(), reloadCommand(), superviseCommand(), pluginCommand(), rehearsalCommand(), leaveCommand(), healthCommand(),
 		loginCommand(), logoutCommand(), keygenCommand(), tokenCommand(), scopeCommand(), whoamiCommand(), tlsCommand(), versionCommand(), docCommand(), benchCommand(),
 	}

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -26,6 +27,8 @@ import (
 type connection struct {
 	cfg    client.Config
 	public bool // the endpoint needs neither a token nor a valid certificate
+
+	readOnly bool // members limit the token to reading; older ones ignore that
 }
 
 // withClient adds the connection flags to cmd and makes it call run with a client.
@@ -65,6 +68,8 @@ func (t *connection) addFlags(cmd *cobra.Command) {
 	f.StringVar(&t.cfg.CAFile, "ca-file", "", "CA certificates to trust (default: ORRERY_CA_FILE, or the system's)")
 	f.BoolVar(&t.cfg.SkipVerify, "insecure-skip-verify", false, "skip TLS verification (insecure)")
 	f.DurationVar(&t.cfg.Patience, "patience", 10*time.Second, "how long to retry while the cluster is unavailable")
+	f.BoolVar(&t.readOnly, "read-only", false, "set by orrery mcp")
+	_ = f.MarkHidden("read-only")
 }
 
 // setDefaultPatience changes the default of --patience.
@@ -103,6 +108,9 @@ func (t *connection) dial() (*client.Client, error) {
 	}
 	if t.cfg.Token == "" && !t.public {
 		t.cfg.Token = savedToken(t.cfg.Address)
+	}
+	if t.readOnly { // orrery mcp runs many commands in one process, so they must not leave connections open
+		t.cfg.Header = http.Header{"X-Orrery-Read-Only": {"true"}, "Connection": {"close"}}
 	}
 	return client.New(t.cfg)
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type rehearseFlags struct {
 	seeds   int
 	agree   float64 // percent
 
+	remote     bool
 	suggesting bool
 	moves      []string
 }
@@ -69,6 +71,7 @@ func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
 	r.source.addFlags(cmd)
 	r.changes.addFlags(cmd)
 	f := cmd.Flags()
+	f.BoolVar(&r.remote, "remote", false, "let the member rehearse, up to 7d, so that a token that can only read is enough")
 	f.BoolVar(&r.suggesting, "suggest", false, "print definitions with better start times for jobs that may be moved")
 	f.StringArrayVar(&r.moves, "move", nil, "with --suggest: how much later jobs may start, such as 'backup-*=1h'; repeatable (default: orrery/move in their metadata)")
 	f.BoolVar(&r.source.check, "check", false, "rehearse a past day, and list the runs that differed from the forecast")
@@ -84,6 +87,9 @@ func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
 var rehearseFormats = []string{"table", "json", "yaml", "svg", "html"}
 
 func (r *rehearseFlags) run(cmd *cobra.Command, format string) error {
+	if r.remote {
+		return withHint(r.runRemote(cmd))
+	}
 	if r.source.past() && !cmd.Flags().Changed("day") {
 		r.day = "yesterday"
 	}
@@ -168,10 +174,7 @@ func (r *rehearseFlags) showCompared(cmd *cobra.Command, format string, day rehe
 	default:
 		err = writeAs(out, format, both, nil)
 	}
-	if err == nil && r.changes.planned() && both.worse() {
-		err = exitError{exitFailed, fmt.Errorf("%d runs are late, missed, skipped or overdue with the change, %d without", both.After.Trouble(), both.Before.Trouble())}
-	}
-	return err
+	return cmp.Or(err, r.failIfWorse(both))
 }
 
 // maxSeeds is more than anybody would wait for.
@@ -292,7 +295,7 @@ func writeAnswer(w io.Writer, a *rehearse.Answer) error {
 		fmt.Fprintf(w, "Across %d rehearsals, there are %s to %s such runs.\n", a.Days, rehearse.Count(a.Least), rehearse.Count(a.Most))
 	}
 	if a.Assumed > 0 {
-		fmt.Fprintf(w, "Durations are assumed for %d of %d jobs, marked ~: %s, unless --takes says otherwise.\n", a.Assumed, len(a.Jobs), shortDuration(rehearse.DefaultDuration))
+		fmt.Fprintf(w, "Durations are assumed for %d of %d jobs, marked ~: %s, unless --takes says otherwise.\n", a.Assumed, cmp.Or(a.AllJobs, len(a.Jobs)), shortDuration(rehearse.DefaultDuration))
 	}
 	for _, t := range []printer.Table{troubledTable(a), densityTable(a), busiestTable(a)} {
 		if len(t.Rows) == 0 {

@@ -51,6 +51,29 @@ func (r *Report) ForAPI(before *Report) api.Rehearsal {
 	return a
 }
 
+// AnswerOf is the inverse of [Report.ForAPI]. The result has no groups, and only the jobs with trouble.
+func AnswerOf(a api.Rehearsal, zone *time.Location) *Answer {
+	r := &Report{
+		From: a.From.In(zone), To: a.To.In(zone), Assumed: a.Assumed,
+		Runs: a.Runs, Late: a.Late, Missed: a.Missed, Skipped: a.Skipped, Lost: a.Lost, Waiting: a.Waiting, Overdue: a.Overdue,
+	}
+	for _, j := range a.Jobs {
+		job := JobReport{
+			Name: j.Name, Runs: j.Runs, Late: j.Late, Missed: j.Missed, Skipped: j.Skipped, Lost: j.Lost, Waiting: j.Waiting, Overdue: j.Overdue,
+			Reasons: j.Reasons, Assumed: j.Assumed,
+			Delay: time.Duration(j.Delay) * time.Second, Gap: time.Duration(j.Gap) * time.Second, Usual: time.Duration(j.Usual) * time.Second,
+		}
+		if j.DelayOf != nil {
+			job.DelayOf = *j.DelayOf
+		}
+		r.Jobs = append(r.Jobs, job)
+	}
+	for _, m := range a.Members {
+		r.Members = append(r.Members, MemberReport{Name: m.Name, Slots: m.Slots, Runs: m.Runs, Peak: m.Busy, Used: m.Used})
+	}
+	return &Answer{Sentence: a.Sentence, Days: 1, AllJobs: a.AllJobs, Report: r}
+}
+
 // ForAPI converts the score for the API.
 func (s *Score) ForAPI() *api.RehearsalScore {
 	out := &api.RehearsalScore{

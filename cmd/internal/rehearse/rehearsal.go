@@ -333,6 +333,7 @@ type Answer struct {
 	Days     int    `json:"days"` // completed
 	Least    int    `json:"least_trouble"`
 	Most     int    `json:"most_trouble"`
+	AllJobs  int    `json:"-"` // number of jobs if Jobs lists only some; else 0
 	*Report
 }
 
