@@ -27,7 +27,7 @@ func whyElsewhere(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string,
 	case reason == orrery.ReasonReplaced:
 		sentence = started + ", and another start came before its end. If runs overlap, their pings need a rid."
 	default:
-		sentence, decided = fmt.Sprintf("%s, but no end before %s. It may still run there.", started, api.DescribeReason(reason, "")), ruleForReason(reason, job)
+		sentence, decided = fmt.Sprintf("%s, but no end, and %s. It may still run there.", started, api.DescribeReason(reason, "")), ruleForReason(reason, job)
 	}
 	if orrery.CauseKind(r.GetCause()) == orrery.CausePing {
 		sentence += " No due time was waiting for it."
