@@ -32,6 +32,7 @@ type MemberReported struct {
 	Resources     map[string]int64
 	WatchProblems map[string]string // by job
 	RunAs         string
+	NoParams      bool // see [orrery.Candidate]
 }
 
 // checkWatches reads the watches if they have changed, or hands them out again if the members have.
@@ -91,7 +92,7 @@ func confined(w store.Watched, c *orrery.Confinement) store.Watched {
 func (d *Dispatcher) reported(m *member, h *orrerypb.Heartbeat) {
 	if m.knowsParams = h.GetKnowsParams(); !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, h.GetWatchProblems()) || m.runAs != h.GetRunAs() {
 		m.resources, m.problems, m.runAs = h.GetResources(), h.GetWatchProblems(), h.GetRunAs()
-		d.env.Emit(MemberReported{m.name, m.resources, m.problems, m.runAs})
+		d.env.Emit(MemberReported{m.name, m.resources, m.problems, m.runAs, !m.knowsParams})
 	}
 	list := m.watches
 	if w := d.watches; len(w.all) == 0 && !w.stale && w.ref == 0 {

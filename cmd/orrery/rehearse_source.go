@@ -252,10 +252,14 @@ func jobViews(state *store.State) []*orrerypb.JobView {
 
 // settingsOfState sets the settings, calendars, pauses and resources of the day to those of a state.
 func settingsOfState(day *rehearse.Rehearsal, state *store.State) {
-	day.Config, day.Pauses, day.Resources = state.Config(), nil, nil
+	day.Config, day.Pauses, day.Resources, day.Scopes = state.Config(), nil, nil, nil
 	resources := &orrerypb.ListNamedRequest{Kind: wire.KindResource}
 	for _, v := range state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListNamed{ListNamed: resources}}).GetNamed() {
 		day.Resources = append(day.Resources, wire.ToResource(v.GetRecord().GetNamed()))
+	}
+	scopes := &orrerypb.ListNamedRequest{Kind: wire.KindScope}
+	for _, v := range state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListNamed{ListNamed: scopes}}).GetNamed() {
+		day.SetScope(wire.ToScope(v.GetRecord().GetNamed()))
 	}
 	for _, plan := range state.Catalog().Pauses() {
 		day.Pauses = append(day.Pauses, plan.Pause)

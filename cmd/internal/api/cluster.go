@@ -36,6 +36,8 @@ type Member struct {
 	Version     string   `json:"version,omitempty"`
 
 	Resources map[string]int64 `json:"resources,omitempty" doc:"what it has besides slots; only the leader knows"`
+	RunAs     string           `json:"run_as,omitempty" doc:"users that it runs jobs as, comma-separated; only the leader knows"`
+	Outdated  bool             `json:"outdated,omitempty" doc:"its release runs no job with parameters or in a defined scope; only the leader knows"`
 }
 
 // The states of a member, as numbered by serf.

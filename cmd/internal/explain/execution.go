@@ -66,6 +66,9 @@ func FromRecord(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	w := api.Why{Execution: api.FormatID(r.GetId()), JobName: r.GetJobName(), State: api.StateOf(r)}
 	placement := job.Placement(c.Config)
+	if c.Scope != nil {
+		placement.Confinement = c.Scope(job.Scope()).Confine(&job)
+	}
 	paused := c.drainPaused()
 	var decided rule
 	lacking := c.aboutResources(r, job)

@@ -42,6 +42,9 @@ type Cluster struct {
 	Paused  bool                 // the schedule is paused
 	Members []orrery.Candidate   // alive members; none: unknown
 
+	// Scope returns the definition of a scope, or nil. It may be nil itself.
+	Scope func(name string) *orrery.Scope
+
 	// Ask asks the state for the parameters of an execution and for the use of resources; nil: they are left out.
 	Ask func(*orrerypb.Request) (*orrerypb.Response, error)
 }

@@ -77,11 +77,12 @@ func (a *API) members(c *call, q membersParams) error {
 	return c.list(len(members), emptyNotNull(members))
 }
 
-// knownMembers returns all members, on the leader with their resources.
+// knownMembers returns all members, on the leader with their resources and users.
 func (a *API) knownMembers() []api.Member {
 	members, reports := slices.Clone(a.backend.Members()), a.backend.Standing().Reports
 	for i, m := range members {
-		members[i].Resources = reports[m.Name].Resources
+		r := reports[m.Name]
+		members[i].Resources, members[i].RunAs, members[i].Outdated = r.Resources, r.RunAs, r.NoParams
 	}
 	return members
 }

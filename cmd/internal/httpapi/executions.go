@@ -549,6 +549,7 @@ func (c *call) explain(question func(explain.Cluster) (api.Why, error)) error {
 	}
 	why, err := question(explain.Cluster{
 		State: stateReader{c}, Ask: c.ask, Now: time.Now(), Config: k.cfg, Pauses: k.pauses, Paused: k.status.GetPaused(), Members: candidatesOf(c.membersWithResources()),
+		Scope: k.scope,
 	})
 	if err != nil {
 		return err

@@ -114,6 +114,10 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 	for _, name := range sortedKeys(k.capacities) {
 		day.Resources = append(day.Resources, orrery.Resource{Name: name, Capacity: k.capacities[name]})
 	}
+	for _, name := range k.scopeNames() {
+		day.SetScope(*k.scope(name))
+	}
+	named = slices.DeleteFunc(named, func(n api.Named) bool { return n.Kind() == api.KindScope && !c.sees(n.Name()) }) // an error would name its jobs
 	order.Zone = cmp.Or(q.Timezone, day.Config.Zone, "UTC")
 	if day.From, day.To, err = q.period(order.Zone); err != nil {
 		return order, err

@@ -41,7 +41,7 @@ func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys
 // placement returns what a job asks of a member. Only the leader knows what members have, so elsewhere it asks for no resources.
 func (k catalog) placement(job orrery.Job, members []orrery.Candidate) orrery.Placement {
 	p, known := job.Placement(k.cfg), slices.ContainsFunc(members, func(m orrery.Candidate) bool { return m.Has != nil })
-	p.Uses = maps.Clone(p.Uses)
+	p.Uses, p.Confinement = maps.Clone(p.Uses), k.scope(job.Scope()).Confine(&job)
 	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool { _, ofCluster := k.capacities[name]; return ofCluster || !known })
 	return p
 }

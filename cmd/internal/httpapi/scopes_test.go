@@ -144,6 +144,18 @@ func TestAScopeConfinesItsJobs(t *testing.T) {
 	w.a.ask("DELETE", "/v1/scopes/lab", "", boss).want(200, "")
 }
 
+func TestWhyAndRehearsalsKnowAScopesMembers(t *testing.T) {
+	w := &teams{world: newWorld(t, withTokens, withVault, rehearses)}
+	w.apply(`[{scope: shop, run_as: any}, {scope: lab, members: {team: lab}, run_as: [lab]}, {name: far, scope: lab, schedule: "0 1 * * *", command: "true"}]`)
+	w.a.ask("GET", "/v1/executions/"+w.run("far", "")+"/why", "", boss).want(200, "is not a member of scope lab")
+	const path = "/v1/rehearsal?from=2100-03-09T00:00:00Z&to=2100-03-09T06:00:00Z"
+	w.a.ask("POST", path, "", boss).want(200, "run-as=lab, team=lab")
+	reader := bearer(w.token("ci", "shop", "read").Token)
+	if answer := w.a.ask("POST", path, "", reader).want(200, ""); strings.Contains(answer.body, "=lab") {
+		t.Error(answer.body)
+	}
+}
+
 func TestOnlyAdminsSeeReceivers(t *testing.T) {
 	w := newTeams(t)
 	const scope = "{scope: shop, run_as: any, notify: [slack secret://shop-key, ntfy https://ntfy.example.com/hidden]}"

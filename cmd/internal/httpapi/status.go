@@ -450,7 +450,10 @@ func (a *API) candidates() []orrery.Candidate { return candidatesOf(a.knownMembe
 func candidatesOf(members []api.Member) (all []orrery.Candidate) {
 	for _, m := range members {
 		if m.Status == api.MemberAlive {
-			all = append(all, orrery.Candidate{Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: m.Resources})
+			all = append(all, orrery.Candidate{
+				Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: m.Resources,
+				NoParams: m.Outdated, RunAs: m.RunAs, UsersUnknown: m.Resources == nil && m.RunAs == "",
+			})
 		}
 	}
 	return all

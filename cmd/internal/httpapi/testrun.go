@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -67,8 +68,11 @@ func (a *API) testJob(c *call, q testJobParams) error {
 	if err != nil {
 		return err
 	}
-	if job.Uses = nil; !c.who.forwarded { // a test holds no resources
-		member, err := c.admitTest(job, cfg, q.Member)
+	job.Uses = nil // a test holds no resources
+	placement := job.Placement(cfg)
+	placement.Confinement = k.scope(job.Scope()).Confine(&job)
+	if !c.who.forwarded {
+		member, err := c.admitTest(job, placement, q.Member)
 		if err != nil {
 			return err
 		}
@@ -78,18 +82,22 @@ func (a *API) testJob(c *call, q testJobParams) error {
 			return a.forward(c, member, "the test run belongs on "+member)
 		}
 	}
+	// The list of members may have been stale. The supervisor checks the user.
+	if against := placement.Confinement.Against(orrery.Candidate{Tags: a.backend.Self().Tags, UsersUnknown: true}); against != "" {
+		return orrery.Errorf(orrery.Conflict, "job %q cannot run here: %s %s", job.Name, a.self, against)
+	}
 	return a.runTest(c, &orrerypb.RunAttempt{
 		Job: job.Name, Cause: uint32(orrery.CauseManual), Executor: job.Executor, ExecutorConfig: job.ExecutorConfig, Secrets: secrets, Params: params, Date: int32(job.DateAt(cfg, time.Now())),
-		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestRunTime), maxTestRunTime)), KillGraceNs: int64(job.KillGrace),
+		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestRunTime), maxTestRunTime)), KillGraceNs: int64(job.KillGrace), Confinement: wire.FromConfinement(placement.Confinement),
 	})
 }
 
 // admitTest chooses the member for a test run, unless one is requested, and records the run in the audit log.
-func (c *call) admitTest(job orrery.Job, cfg orrery.ClusterConfig, member string) (string, error) {
+func (c *call) admitTest(job orrery.Job, placement orrery.Placement, member string) (string, error) {
 	if err := c.checkOverlap(job); err != nil {
 		return "", err
 	}
-	placement, members := job.Placement(cfg), c.api.candidates()
+	members := candidatesOf(c.membersWithResources())
 	suited := slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool { return !placement.Suits(m) })
 	switch {
 	case len(suited) == 0:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
@@ -45,6 +46,29 @@ func TestATestRunChangesNothing(t *testing.T) {
 	if len(rows) != 2 || slices.ContainsFunc(rows, func(r api.AuditRow) bool { return r.Action != "test_job" || r.About != "report" }) {
 		t.Errorf("the audit log has %+v", rows)
 	}
+}
+
+func TestATestRunStaysInItsScope(t *testing.T) {
+	runs := make(chan *orrerypb.RunAttempt, 8)
+	w := newTeams(t, testsInto(runs))
+	draft := job("report", "id", `"scope":"lab"`)
+	w.apply("{scope: lab, members: {dc: dc1}, run_as: [lab]}")
+	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "in scope lab, no member has")
+
+	w.a.tags = map[string]string{"dc": "dc1"}
+	w.seen.Emit("", actors.MemberReported{Member: "a", RunAs: "www"})
+	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "a lacks the user lab")
+	w.seen.Emit("", actors.MemberReported{Member: "a", RunAs: "lab", NoParams: true})
+	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "a must be upgraded")
+	w.seen.Emit("", actors.MemberReported{Member: "a", RunAs: "www,lab"})
+	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(200, `"member":"a"`)
+	if run := <-runs; run.GetConfinement().GetUser() != "lab" {
+		t.Errorf("ran %v", run)
+	}
+
+	w.a.tags = map[string]string{"dc": "dc2"} // in the list of members, but not its own
+	w.apply("{scope: lab, members: {dc: dc2}, run_as: [lab]}")
+	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "cannot run here: a is not a member of scope lab")
 }
 
 func TestInvalidTestRuns(t *testing.T) {

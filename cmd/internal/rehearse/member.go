@@ -51,7 +51,7 @@ func (m *member) boot() {
 		m.processes = make(map[orrery.Fence]*process)
 	}
 	boot := actors.ExecutorBoot{
-		Slots: m.Slots, Executors: m.Executors, Server: m.Server, ApplyVersion: store.Version,
+		Slots: m.Slots, Executors: m.Executors, Server: m.Server, ApplyVersion: store.Version, Tags: m.Tags, RunAs: m.world.day.runAs(m.Member),
 		Resources: map[string]int64{orrery.ResourceCPU: unlimited, orrery.ResourceMemory: unlimited},
 	}
 	maps.Copy(boot.Resources, m.Resources)

@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Define returns the rehearsal with calendars, pauses and resources added, or replaced if their
+// Define returns the rehearsal with scopes, calendars, pauses and resources added, or replaced if their
 // names exist. The error is Invalid for one that cannot be read.
 func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
 	r.Config, r.Pauses, r.Resources = api.WithNamed(r.Config, all), slices.Clone(r.Pauses), slices.Clone(r.Resources)
@@ -22,6 +22,12 @@ func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
 				return r, err
 			}
 			r.Pauses = append(slices.DeleteFunc(r.Pauses, func(p orrery.Pause) bool { return p.Name == pause.Name }), pause)
+		case api.KindScope:
+			scope, err := n.ToScope()
+			if err != nil {
+				return r, err
+			}
+			r.SetScope(scope)
 		case api.KindResource:
 			resource, err := n.ToResource()
 			if err != nil {
@@ -33,10 +39,13 @@ func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
 	return r, nil
 }
 
-// defineNamed writes the calendars, pauses and resources to the state. Resources have no limit yet: the state
-// refuses a job that uses more than there is, but keeps it if the capacity is lowered later.
+// defineNamed writes the scopes, calendars, pauses and resources to the state. Resources have no limit yet: the
+// state refuses a job that uses more than there is, but keeps it if the capacity is lowered later.
 func (w *world) defineNamed() error {
 	var all []*orrerypb.Named
+	for _, s := range w.day.Scopes {
+		all = append(all, wire.FromScope(s))
+	}
 	for _, c := range w.day.Config.Calendars.All() {
 		all = append(all, wire.FromCalendar(c))
 	}

@@ -27,6 +27,7 @@ type Rehearsal struct {
 	Config    orrery.ClusterConfig // with the calendars
 	Pauses    []orrery.Pause
 	Resources []orrery.Resource
+	Scopes    []orrery.Scope // see [Rehearsal.SetScope]
 	Members   []Member
 	Jobs      []Job                            // in order of creation, which is the order of placement
 	Backfills []*orrerypb.StartBackfillRequest // they start at From
@@ -59,6 +60,7 @@ type Member struct {
 	Executors []string // offered ones; nil: all
 
 	Resources map[string]int64 // besides slots; cpu and memory have no limit unless they are given
+	RunAs     string           // the users that it runs jobs as, comma-separated; with neither this nor Resources, those of all scopes
 }
 
 // Job is a definition, and how long its attempts take.
@@ -173,7 +175,7 @@ func (r *Rehearsal) check() error {
 
 // Thin returns a job with only the fields that a rehearsal needs. None of them is secret.
 func Thin(j orrery.Job) orrery.Job {
-	scope := j.Scope()
+	scope, su := j.Scope(), j.ExecutorConfig["su"]
 	j.Description, j.DisplayName, j.Owner, j.OwnerEmail = "", "", "", ""
 	j.ExecutorConfig, j.Processors, j.Metadata, j.Labels = nil, nil, nil, nil
 	j.Notify, j.History = orrery.Notify{}, 1
@@ -183,6 +185,9 @@ func Thin(j orrery.Job) orrery.Job {
 	}
 	if scope != "" {
 		j.Metadata = map[string]string{orrery.ScopeKey: scope}
+	}
+	if scope != "" && su != "" && j.Executor == orrery.ExecutorShell {
+		j.ExecutorConfig = map[string]string{"su": su}
 	}
 	return j
 }
@@ -309,7 +314,7 @@ const DefaultDuration = time.Minute
 func MembersOf(all []api.Member) (members []Member) {
 	for _, m := range all {
 		if m.Status != api.MemberLeft && !m.Draining {
-			members = append(members, Member{Name: m.Name, Tags: m.Tags, Slots: m.Slots, Server: m.Server, Executors: m.Executors, Resources: m.Resources})
+			members = append(members, Member{Name: m.Name, Tags: m.Tags, Slots: m.Slots, Server: m.Server, Executors: m.Executors, Resources: m.Resources, RunAs: m.RunAs})
 		}
 	}
 	return members

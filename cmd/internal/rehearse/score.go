@@ -163,6 +163,9 @@ func (r Rehearsal) Score(past []Past, seeds int, progress func(part float64) boo
 		*Score
 		report *Report
 	}
+	r.Scopes = slices.DeleteFunc(slices.Clone(r.Scopes), func(s orrery.Scope) bool { // they are today's
+		return slices.ContainsFunc(r.Jobs, func(j Job) bool { return j.Scope() == s.Name && s.CheckJob(j.Job) != nil })
+	})
 	actual := newPastRuns(past)
 	var all []scored
 	for seed := 1; seed <= seeds; seed++ {

@@ -71,21 +71,21 @@ const sampleAt = 30 * time.Second
 func newStats(w *world) *stats {
 	s := &stats{world: w, jobs: make([]jobStats, len(w.day.Jobs)), open: map[uint64]*run{}, unplaced: map[uint64]bool{}, sampled: -1, backfilling: len(w.day.Backfills)}
 	groups, byTags := map[string]*groupStats{}, map[string]*groupStats{}
-	groupOf := func(placement orrery.Placement) *groupStats {
-		tags := fmt.Sprint(placement.Tags) // in the order of their names
-		if g := byTags[tags]; g != nil {
+	groupOf := func(matches func(Member) bool, tags map[string]string) *groupStats {
+		key := fmt.Sprint(tags) // in the order of their names
+		if g := byTags[key]; g != nil {
 			return g
 		}
 		var matching []*member
 		names := ""
 		for _, m := range w.members {
-			if placement.Matches(m.Tags) {
+			if matches(m.Member) {
 				matching, names = append(matching, m), names+m.Name+"\x00"
 			}
 		}
 		g := groups[names]
 		if g == nil {
-			g = &groupStats{name: nameOf(placement.Tags, len(matching) == len(w.members)), members: matching, minutes: make([]Minute, int(w.day.To.Sub(w.day.From)/time.Minute)+1)}
+			g = &groupStats{name: nameOf(tags, len(matching) == len(w.members)), members: matching, minutes: make([]Minute, int(w.day.To.Sub(w.day.From)/time.Minute)+1)}
 			groups[names] = g
 			s.groups = append(s.groups, g)
 			for _, m := range matching {
@@ -93,9 +93,9 @@ func newStats(w *world) *stats {
 			}
 		}
 		if len(matching) == 0 {
-			g.addUnmatched(placement.Tags)
+			g.addUnmatched(tags)
 		}
-		byTags[tags] = g
+		byTags[key] = g
 		return g
 	}
 	for i := range w.day.Jobs {
@@ -104,11 +104,11 @@ func newStats(w *world) *stats {
 		for _, b := range []byte(job.Name) {
 			key = (key ^ uint64(b)) * 1099511628211
 		}
-		placement := job.Placement(w.day.Config)
-		if job.Load && !slices.ContainsFunc(w.members, func(m *member) bool { return placement.Matches(m.Tags) }) {
-			placement.Tags = map[string]string{"tags": "those of other scopes"} // the group is named after them
+		matches, tags := w.day.whereRuns(&job.Job)
+		if job.Load && !slices.ContainsFunc(w.day.Members, matches) {
+			tags = map[string]string{"tags": "those of other scopes"} // the group is named after them
 		}
-		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(placement), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
+		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(matches, tags), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
 		for name := range job.Uses {
 			if slices.ContainsFunc(w.day.Resources, func(r orrery.Resource) bool { return r.Name == name }) {
 				s.jobs[i].shared = append(s.jobs[i].shared, name)

@@ -106,9 +106,10 @@ func (l *loads) due(j *Job) (*scheduledJob, error) {
 
 // of returns the load of the members that can run a job.
 func (l *loads) of(j *Job) *load {
-	placement, names, slots, limited := j.Placement(l.day.Config), map[string]bool{}, 0, true
+	matches, _ := l.day.whereRuns(&j.Job)
+	names, slots, limited := map[string]bool{}, 0, true
 	for _, m := range l.day.Members {
-		if placement.Matches(m.Tags) {
+		if matches(m) {
 			names[m.Name] = true
 			slots, limited = slots+m.Slots, limited && m.Slots > 0
 		}

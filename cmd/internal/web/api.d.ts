@@ -747,6 +747,10 @@ export interface Member {
   version?: string;
   /** what it has besides slots; only the leader knows */
   resources?: Record<string, number>;
+  /** users that it runs jobs as, comma-separated; only the leader knows */
+  run_as?: string;
+  /** its release runs no job with parameters or in a defined scope; only the leader knows */
+  outdated?: boolean;
 }
 
 export interface MemberWhy {
