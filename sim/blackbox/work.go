@@ -129,8 +129,8 @@ func (j *judge) retried(job *job) (all []work) {
 		} else if job.RetryOn == scenario.RetryOnDifferent {
 			w.on = others
 		}
-		if len(w.on) == 1 && j.off[w.on[0]].touch(p.Ended, w.at+j.limit) {
-			continue // it waits for a paused member only for a while
+		if len(w.on) == 1 && (j.off[w.on[0]].touch(p.Ended, w.at+j.limit) || j.divided && !j.reachable[p.Member].cover(p.Ended, w.at)) {
+			continue // it waits only for a while for a member that is paused, or has another secret
 		}
 		w.is = func(next *promise.Process) bool {
 			return next.Attempt.Execution == p.Attempt.Execution && next.Attempt.Slot == p.Attempt.Slot && next.Attempt.N > p.Attempt.N
@@ -154,6 +154,10 @@ func (j *judge) chained(child *job) (all []work) {
 		}
 		if !child.resolves(p) || causedBy(p, "repair") && need.On != scenario.OnSuccess {
 			continue // it fails without a process, or has run before the repair
+		}
+		if child.atOnce() > 0 && p.Ended >= 0 && !j.reachable[p.Member].cover(p.Ended, p.Ended+settle) && slices.Contains(child.on, p.Member) {
+			unseen := span{p.Ended, j.works.clock(p.Ended, j.limit+j.lostWithin(p.Member))} // what follows may have gone to that member
+			child.occupied, child.today = join(append(child.occupied, unseen)), join(append(child.today, unseen))
 		}
 		if !j.endsAs(parent, p, need.On) || p.Ended < child.StartsAt+settle || child.Expires > 0 && p.Ended >= child.Expires-settle {
 			continue
