@@ -36,6 +36,7 @@ func agentCommand() *cobra.Command {
 		load := func() (config.Config, []string, error) {
 			return config.Load(config.Source{Flags: cmd.Flags(), Environ: environ})
 		}
+		paceCollector()
 		return runAgent(cmd.Context(), load, cmd.ErrOrStderr())
 	}
 	return cmd

@@ -286,7 +286,6 @@ func raftConfig(cfg Config) *raft.Config {
 	c.NoLegacyTelemetry = true
 	c.NoSnapshotRestoreOnStart = true // Start does that, when there is a receiver
 	// This is between a minute of a busy cluster and a month of a quiet one. As many entries
-	// are kept after a snapshot, so a server that was away for a short time does not need all
 	// are kept after a snapshot, so a server that was briefly away does not need the snapshot.
 	c.TrailingLogs = 8192
 	c.SnapshotInterval = 10 * time.Second

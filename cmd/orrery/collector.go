@@ -1,0 +1,42 @@
+package main
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+// Go collects garbage whenever the heap has doubled. A busy member with a small state does that many times a second, and
+// marks the same state each time. It gets more room while that lasts; an idle member needs no more memory.
+const (
+	// collectEvery is the time between two collections below which the room grows.
+	collectEvery = time.Second
+
+	// maxRoom is the most garbage that may gather, in bytes, unless the live heap is larger.
+	maxRoom = 128 << 20
+)
+
+// paceCollector adjusts the garbage collector after each of its cycles, unless GOGC is set.
+func paceCollector() {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	percent := 100
+	var collected func(last time.Time)
+	collected = func(last time.Time) {
+		metrics.Read(live)
+		percent = nextPercent(percent, time.Since(last), live[0].Value.Uint64())
+		debug.SetGCPercent(percent)
+		runtime.AddCleanup(new(*byte), collected, time.Now())
+	}
+	runtime.AddCleanup(new(*byte), collected, time.Time{})
+}
+
+// nextPercent returns the GOGC with which the next cycle takes collectEvery, if the last one took so long with percent.
+func nextPercent(percent int, took time.Duration, live uint64) int {
+	wanted := float64(percent) * min(collectEvery.Seconds()/took.Seconds(), 2) // a single burst proves little
+	return int(max(100, min(wanted, 100*maxRoom/float64(live))))
+}
