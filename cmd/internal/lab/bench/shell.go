@@ -142,12 +142,12 @@ func (b *Bench) midnight(ctx context.Context, r *Result) error {
 			if err := c.startShell(ctx, t); err != nil {
 				return err
 			}
-			from := time.Now()
-			b.opts.Say("%v for %v", t, b.opts.Duration)
-			if err := sleep(ctx, b.opts.Duration+t.period/2); err != nil { // the last ones need time to end
+			from, lasts := time.Now(), max(b.opts.Duration, t.period) // at least one burst
+			b.opts.Say("%v for %v", t, lasts)
+			if err := sleep(ctx, lasts+t.period/2); err != nil { // the last ones need time to end
 				return err
 			}
-			lateness, others, err := c.startDelays(ctx, jobs, span{from, from.Add(b.opts.Duration)})
+			lateness, others, err := c.startDelays(ctx, jobs, span{from, from.Add(lasts)})
 			add(t.String(), lateness, count("others", others))
 			return err
 		})
