@@ -225,7 +225,7 @@ func (c *transaction) takeFromOutbox(key *orrerypb.OutboxKey) (*job, *execution)
 		c.saveJob(j)
 	}
 	x := c.newExecution(j, orrery.CauseChain)
-	x.Root, x.Parents, x.Date, x.Inherited = row.Root, row.Parents, row.Date, row.Inherited
+	x.Root, x.Parents, x.Date, x.Inherited = row.Root, row.Parents, row.Date, c.inherit(j, row.Inherited)
 	if c.s.knobs["chain-takes-today"] {
 		x.Date = int32(c.date())
 	}

@@ -331,7 +331,7 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		return writeNamed(o, &orrerypb.Named{Kind: o.rest[0], Name: o.rest[1]}, &orrerypb.WriteNamed{Delete: true})
 	case "set-secret":
 		return &orrerypb.Command{Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{
-			Name: o.rest[0], Sealed: []byte("sealed " + o.rest[0]), Admin: o.flag("admin"),
+			Name: o.rest[0], Sealed: []byte("sealed " + o.rest[0]), Admin: o.flag("admin"), Scope: o.text("scope", ""),
 		}}}
 	case "remove-secret":
 		return &orrerypb.Command{Body: &orrerypb.Command_RemoveSecret{RemoveSecret: &orrerypb.RemoveSecret{Name: o.rest[0], Force: o.flag("force")}}}
@@ -475,6 +475,9 @@ func jobOf(name string, o options) *orrerypb.Job {
 	}
 	if o.flag("everywhere") {
 		j.Targets = orrery.TargetsAll
+	}
+	if o.has("scope") {
+		j.Metadata = map[string]string{orrery.ScopeKey: o.at["scope"]}
 	}
 	j.PauseAfter = int(o.number("pause_after", 0))
 	j.Needs, j.WaitFor = needsOf(o.text("needs", "")), needsOf(o.text("waits", ""))

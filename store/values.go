@@ -76,6 +76,18 @@ func rootValues(x *execution) *orrerypb.Values {
 		}
 	}
 	maps.Copy(values.Plain, x.Given.GetPlain())
+	if len(values.Sealed) > 0 {
+		values.Scope = x.Scope
+	}
+	return values
+}
+
+// inherit returns what a job gets of a root's values. The secret ones do not enter another defined scope,
+// whose writers could have their job print them.
+func (c *transaction) inherit(j *job, values *orrerypb.Values) *orrerypb.Values {
+	if len(values.GetSealed()) > 0 && values.Scope != j.Scope && c.s.catalog.Scope(j.Scope) != nil {
+		return &orrerypb.Values{Plain: values.Plain}
+	}
 	return values
 }
 

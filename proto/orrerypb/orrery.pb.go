@@ -591,6 +591,7 @@ type Values struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Plain         map[string]string      `protobuf:"bytes,1,rep,name=plain,proto3" json:"plain,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Sealed        map[string][]byte      `protobuf:"bytes,2,rep,name=sealed,proto3" json:"sealed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // encrypted like secrets; never passed on to clients
+	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`                                                                             // of the root that hands sealed values down its tree
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -637,6 +638,13 @@ func (x *Values) GetSealed() map[string][]byte {
 		return x.Sealed
 	}
 	return nil
+}
+
+func (x *Values) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
 }
 
 // Value is a parameter of an execution as clients see it; see orrery.Value.
@@ -15470,10 +15478,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\aoptions\x18\x02 \x03(\v2\".orrery.v1.JobTrigger.OptionsEntryR\aoptions\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe8\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfe\x01\n" +
 	"\x06Values\x122\n" +
 	"\x05plain\x18\x01 \x03(\v2\x1c.orrery.v1.Values.PlainEntryR\x05plain\x125\n" +
-	"\x06sealed\x18\x02 \x03(\v2\x1d.orrery.v1.Values.SealedEntryR\x06sealed\x1a8\n" +
+	"\x06sealed\x18\x02 \x03(\v2\x1d.orrery.v1.Values.SealedEntryR\x06sealed\x12\x14\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\x1a8\n" +
 	"\n" +
 	"PlainEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

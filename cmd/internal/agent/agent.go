@@ -208,7 +208,7 @@ func (m *member) exposureWarning() string {
 	switch {
 	case m.cfg.Insecure:
 		return fmt.Sprintf("anyone who reaches %s, or the gossip and RPC ports, may run commands on all members: insecure is set", api)
-	case m.web.tokens > 0:
+	case m.web.tokens > 0 || m.file.get().Scoped:
 		return ""
 	case httpapi.IsLoopback(m.web.listener.Addr().String()):
 		return fmt.Sprintf("every user of this machine may run commands on all members: %s requires no token", api)

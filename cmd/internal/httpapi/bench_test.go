@@ -3,6 +3,8 @@ package httpapi_test
 import (
 	"fmt"
 	"net/http/httptest"
+	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -41,19 +43,27 @@ func BenchmarkListJobs(b *testing.B) {
 }
 
 // BenchmarkRights lists the same 10,000 jobs for a caller that sees everything, and so is not filtered, and for one
-// that has a role only in their scope.
+// that has a role only in their scope. They take turns, so that other load affects both alike.
 func BenchmarkRights(b *testing.B) {
 	w := &teams{world: withJobs(b, 10_000, `"scope":"shop"`)}
 	w.a.api.SetTokens(tokens(b, httpapi.TokenLine("boss", "admin", secret+"admin")))
 	w.apply("{scope: shop, run_as: any}")
-	for _, bench := range []struct{ name, token string }{{"unchecked", secret + "admin"}, {"checked", w.token("ci", "shop", "write").Token}} {
-		b.Run(bench.name, func(b *testing.B) {
-			for b.Loop() {
-				if answer := w.try(w.a, bench.token, "GET", "/v1/jobs", ""); answer.Header().Get("X-Total-Count") != "10000" {
-					b.Fatal(answer.Code)
-				}
+	callers := []string{secret + "admin", w.token("ci", "shop", "write").Token}
+	var took [2][]float64
+	for b.Loop() {
+		for i, token := range callers {
+			runtime.GC()
+			start := time.Now()
+			if answer := w.try(w.a, token, "GET", "/v1/jobs", ""); answer.Header().Get("X-Total-Count") != "10000" {
+				b.Fatal(answer.Code)
 			}
-		})
+			took[i] = append(took[i], time.Since(start).Seconds()*1000)
+		}
+	}
+	for i, name := range []string{"unchecked", "checked"} {
+		slices.Sort(took[i])
+		b.ReportMetric(took[i][0], name+"-best-ms")
+		b.ReportMetric(took[i][len(took[i])/2], name+"-median-ms")
 	}
 }
 

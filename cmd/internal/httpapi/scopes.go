@@ -192,7 +192,13 @@ func (a *API) addScopes(c *call, s *api.Status) error {
 	if err != nil {
 		return err
 	}
-	var open, shared, ending []string
+	var older, open, shared, ending []string
+	reports := a.backend.Standing().Reports
+	for _, m := range a.candidates() {
+		if reports[m.Member].NoParams && len(k.scopeNames()) > 0 {
+			older = append(older, fmt.Sprintf("member %s has a release without scopes, so it takes none of their jobs, and may show them to its callers: upgrade it", m.Member))
+		}
+	}
 	users := map[string]*orrery.Scope{}
 	for _, name := range k.scopeNames() {
 		scope := k.scope(name)
@@ -216,7 +222,7 @@ func (a *API) addScopes(c *call, s *api.Status) error {
 			}
 		}
 	}
-	for _, all := range [][]string{open, shared, ending} {
+	for _, all := range [][]string{older, open, shared, ending} {
 		s.Warnings = append(s.Warnings, all[:min(len(all), maxStatusItems)]...)
 	}
 	return nil

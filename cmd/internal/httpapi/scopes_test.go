@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
@@ -276,6 +277,8 @@ func TestStatusWarnsOfWeakScopes(t *testing.T) {
 	if len(got) != 2 || !strings.HasPrefix(got[0], "scope a has run_as: any") || !strings.HasPrefix(got[1], "scopes b and c both run as www") {
 		t.Errorf("the warnings are %q", got)
 	}
+	w.seen.Emit("", actors.MemberReported{Member: "b", NoParams: true})
+	w.b.ask("GET", "/v1/status", "", boss).want(200, "member b has a release without scopes")
 }
 
 func TestOtherScopesAreLoadInARehearsal(t *testing.T) {
