@@ -96,7 +96,7 @@
 # private key of tls-http-cert-file (reloadable)
 #tls-http-key-file: ""
 
-# accepted API token, as name:scope+scope:sha256, printed by orrery token create (reloadable)
+# accepted API token, as name:role:sha256, printed by orrery token create (reloadable)
 #api-token: []
 
 # file with accepted API tokens, one per line (reloadable)

@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus cannot scrape any Orrery member
-          description: Either all members are down or the scrape is rejected. An API with tokens needs a token with the scope read, or metrics-anonymous.
+          description: Either all members are down or the scrape is rejected. An API with tokens needs a token with the role read, or metrics-anonymous.
 
       - alert: OrreryMemberFailed
         expr: max by (job, member) (orrery_member_failed) == 1

@@ -52,7 +52,7 @@ type Config struct {
 	TLSHTTPCertFile string `koanf:"tls-http-cert-file"` // for the API
 	TLSHTTPKeyFile  string `koanf:"tls-http-key-file"`
 
-	APITokens    []string `koanf:"api-token"`      // "name:scope+scope:sha256hex"
+	APITokens    []string `koanf:"api-token"`      // "name:role:sha256hex"
 	APITokenFile string   `koanf:"api-token-file"` // the same format, one per line
 	HTTPHosts    []string `koanf:"http-hosts"`     // host names of the API, in addition to those of members
 	CORSOrigins  []string `koanf:"cors-origin"`    // none: no CORS headers

@@ -104,7 +104,7 @@ var keys = []key{
 	{name: "tls-http-cert-file", reloadable: true, help: "certificate of the HTTP API; without one the API uses plain HTTP"},
 	{name: "tls-http-key-file", reloadable: true, help: "private key of tls-http-cert-file"},
 
-	{name: "api-token", kind: kindList, reloadable: true, secret: true, help: "accepted API token, as name:scope+scope:sha256, printed by orrery token create; repeatable"},
+	{name: "api-token", kind: kindList, reloadable: true, secret: true, help: "accepted API token, as name:role:sha256, printed by orrery token create; repeatable"},
 	{name: "api-token-file", reloadable: true, help: "file with accepted API tokens, one per line"},
 	{name: "http-hosts", kind: kindList, reloadable: true, help: "host name at which clients reach the API, such as a proxy's, or *.example.com; IP addresses, localhost and member names always work; repeatable"},
 	{name: "trusted-proxies", kind: kindList, reloadable: true, help: "address or network, such as 10.0.0.0/24, of a proxy whose X-Forwarded-For names the client; repeatable"},

@@ -217,7 +217,7 @@ func (c Cluster) cancelledBy(x *orrerypb.ExecutionRecord) string {
 const maxOutputLines = 5
 
 // LastLines returns the end of the output of the first unsuccessful slot, or "" if there is none. It uses the output
-// kept in the state, which any caller with scope read may see.
+// kept in the state, which any caller with the role read may see.
 func LastLines(x *orrerypb.ExecutionRecord) string {
 	for _, part := range x.GetSlots() {
 		if len(part.GetAttempts()) == 0 {
