@@ -51,8 +51,9 @@ func (a *API) findToken(c *call, presented string) (caller, error) {
 	if err := a.guesses.wait(c, hash); err != nil {
 		return caller{}, err
 	}
+	done := a.guesses.begin(c.r, hash)
 	who, err := a.callerWith(c.r.Context(), hash)
-	if err != nil {
+	if done(err != nil); err != nil {
 		return who, err
 	}
 	a.guesses.record(c.r, hash, who.name != "")
@@ -206,8 +207,9 @@ const (
 type guesses struct {
 	wrong *rates
 
-	mu    sync.Mutex
-	valid map[tokenUse]struct{} // at most maxClients
+	mu      sync.Mutex
+	valid   map[tokenUse]struct{}             // at most maxClients
+	pending map[string]map[tokenHash]struct{} // being looked up, by address
 }
 
 // tokenUse is a token presented by an address.
@@ -217,7 +219,7 @@ type tokenUse struct {
 }
 
 func newGuesses() *guesses {
-	return &guesses{wrong: newRates(guessesPerSecond, freeGuesses), valid: map[tokenUse]struct{}{}}
+	return &guesses{wrong: newRates(guessesPerSecond, freeGuesses), valid: map[tokenUse]struct{}{}, pending: map[string]map[tokenHash]struct{}{}}
 }
 
 // wait must be called before a token is checked.
@@ -239,6 +241,33 @@ func (g *guesses) wait(c *call, token tokenHash) error {
 		return nil
 	case <-c.r.Context().Done():
 		return c.r.Context().Err()
+	}
+}
+
+// begin notes that a token is being looked up, until done is called. That takes time and can fail, so an address is
+// also throttled once it has many new tokens under way, or one that could not be checked.
+func (g *guesses) begin(r *http.Request, token tokenHash) (done func(failed bool)) {
+	from := sourceOf(r)
+	if g.has(tokenUse{from, token}) {
+		return func(bool) {}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.pending[from] == nil {
+		g.pending[from] = map[tokenHash]struct{}{}
+	}
+	if g.pending[from][token] = struct{}{}; len(g.pending[from]) > freeGuesses {
+		g.wrong.limiter(from)
+	}
+	return func(failed bool) {
+		if failed {
+			g.wrong.limiter(from)
+		}
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if delete(g.pending[from], token); len(g.pending[from]) == 0 {
+			delete(g.pending, from)
+		}
 	}
 }
 
