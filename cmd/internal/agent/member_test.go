@@ -94,12 +94,15 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 	if err := m.open(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.file.update(func(n *memberState) { n.Cluster, n.Drains, n.FirstRelease = "c1", true, true }); err != nil {
+	if err := m.file.update(func(n *memberState) { n.Cluster, n.Drains, n.FirstRelease, n.Scoped = "c1", true, true, true }); err != nil {
 		t.Fatal(err)
 	}
 	m.found, m.former = []actors.ProcessFound{{}}, []uint64{1}
 	runs := m.executorConfig()
 	runs.Options.RunAs = m.executorOptions(config.Config{RunAs: "nobody"}).RunAs // opening it this way would need root
+	runs.Options.Docker = m.executorOptions(config.Config{Docker: "unix:///none"}).Docker
+	ports := m.ports()
+	ports.Executor.RunAs = runs.Options.RunAs
 	for part, c := range map[string]struct {
 		cfg any
 		not []string // fields that only tests and simulations set, or nothing
@@ -112,7 +115,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		"api":       {m.apiOptions([]httpapi.Token{{}}, errNoServer), []string{"MaxRestore"}},
 		"its API":   {backend{m}.Self(), nil},
 		"telemetry": {telemetryOf(m.cfg), nil},
-		"actors":    {m.ports(), []string{"Disk", "Records", "Status", "NoParams", "Watcher"}},
+		"actors":    {ports, []string{"Disk", "Records", "Status", "NoParams", "Watcher", "Tags"}},
 	} {
 		for _, name := range unset(reflect.ValueOf(c.cfg)) {
 			if !slices.Contains(c.not, name) {

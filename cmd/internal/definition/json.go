@@ -174,7 +174,7 @@ func decodeExact(data []byte, v any) bool {
 // fromJSON decodes as much of a job as is valid. unknown is as in [Decode].
 func fromJSON(raw rawValue) (d *Definition, unknown []string) {
 	d = &Definition{Source: sourceOf(raw)}
-	if decodeExact(raw.text, &d.Job) {
+	if decodeExact(raw.text, &d.Job) && (d.Job.Name != "" || d.Job.Scope == "") { // a scope may have only keys that jobs have too
 		return d, nil
 	}
 	var report yaml.Report
