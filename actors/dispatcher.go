@@ -138,7 +138,7 @@ func (d *Dispatcher) Receive(msg any) {
 		d.stopCollect = nil
 		d.advance()
 	case finishTurn:
-		d.finishes.busy = false
+		d.finishes.rest = nil
 	case *orrerypb.Heartbeat:
 		d.heartbeat(m)
 	case store.Verified:
@@ -352,7 +352,7 @@ func (d *Dispatcher) flush() {
 	d.readWanted()
 	d.proposeAssigns()
 	d.proposeLosses()
-	d.proposeFinish()
+	d.proposeFinish(false)
 }
 
 // proposalHandler handles the outcome of a proposal. It is data, not a function, so that a Dispatcher
@@ -369,10 +369,15 @@ func (d *Dispatcher) propose(command *orrerypb.Command, then proposalHandler) {
 
 // proposeAt submits a command that was computed at a given time, which becomes its stamp.
 func (d *Dispatcher) proposeAt(at time.Time, command *orrerypb.Command, then proposalHandler) {
+	command.AtNs = wire.Nanos(at)
+	d.submit(Propose{Command: command}, then)
+}
+
+func (d *Dispatcher) submit(m Propose, then proposalHandler) {
 	d.ref++
 	d.proposals[d.ref] = then
-	command.AtNs = wire.Nanos(at)
-	d.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: DispatcherName, Ref: d.ref, Term: d.term, Command: command})
+	m.ReplyTo, m.Ref, m.Term = DispatcherName, d.ref, d.term
+	d.env.Send(Address{Actor: ProposerName}, m)
 }
 
 func (d *Dispatcher) proposed(m Proposed) {

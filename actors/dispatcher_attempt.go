@@ -504,15 +504,17 @@ type finishes struct {
 	known map[orrery.Fence]bool
 	queue []finish
 	later []finish      // not applied; proposed again at the next tick
-	busy  bool          // a Finish is pending, or finishEvery has not passed
-	since time.Duration // by Boot; when it was proposed
+	busy  bool          // a Finish is pending
+	since time.Duration // by Boot; when the last one was proposed
+	rest  func()        // stops the wait for finishEvery; nil: that has passed
 }
 
 // finishTurn is a timer of the Dispatcher: the next Finish may be proposed.
 type finishTurn struct{ term uint64 }
 
 // finishEvery is the minimum time between two Finishes. Ends are less urgent than due times: under
-// load they share entries, which leaves the log and the disks to starts.
+// load they share entries, which leaves the log and the disks to starts. It does not apply to results that
+// can travel with a Fire, or whose slots other executions wait for.
 const finishEvery = 20 * time.Millisecond
 
 type finish struct {
@@ -555,11 +557,15 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 }
 
 // proposeFinish proposes the results, one Finish at a time: those that arrive until finishEvery
-// has passed share the next one.
-func (d *Dispatcher) proposeFinish() {
+// has passed share the next one. withFire says that a Fire follows at once, in the same entry.
+func (d *Dispatcher) proposeFinish(withFire bool) {
 	f := &d.finishes
-	if f.busy || len(f.queue) == 0 {
+	if f.busy || len(f.queue) == 0 || f.rest != nil && !withFire && !d.ready.backlogged {
 		return
+	}
+	if f.rest != nil {
+		f.rest()
+		f.rest = nil
 	}
 	n := min(d.batchSize(), len(f.queue))
 	batch := f.queue[:n:n]
@@ -568,7 +574,7 @@ func (d *Dispatcher) proposeFinish() {
 	for _, one := range batch {
 		command.Items = append(command.Items, one.item)
 	}
-	d.propose(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: command}}, finishProposed{batch})
+	d.submit(Propose{Command: &orrerypb.Command{AtNs: wire.Nanos(d.clock.now()), Revision: d.catalog.Revision(), Body: &orrerypb.Command_Finish{Finish: command}}, More: withFire}, finishProposed{batch})
 }
 
 type finishProposed struct{ batch []finish }
@@ -576,10 +582,9 @@ type finishProposed struct{ batch []finish }
 // settle acknowledges results that are in the state. Only an applied Finish proves that, even
 // if it changed nothing; otherwise it is proposed again.
 func (f finishProposed) settle(d *Dispatcher, p Proposed) {
+	d.finishes.busy = false
 	if left := d.finishes.since + finishEvery - d.env.Boot(); left > 0 {
-		d.env.After(left, finishTurn{d.term})
-	} else {
-		d.finishes.busy = false
+		d.finishes.rest = d.env.After(left, finishTurn{d.term})
 	}
 	if !tookEffect(p) {
 		d.env.Emit(ProbeResultAgain)

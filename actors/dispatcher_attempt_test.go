@@ -278,6 +278,31 @@ func TestResultsDuringAFinishShareTheNext(t *testing.T) {
 	}
 }
 
+func TestAWaitingResultTravelsWithTheNextFire(t *testing.T) {
+	k := working(t, orrery.Job{}, "m1")
+	k.trigger()
+	k.trigger()
+	for _, r := range k.runs("m1") {
+		k.give(&orrerypb.AttemptDone{Member: "m1", Incarnation: k.incarnationOf("m1"), Attempt: r.GetAttempt(), Result: &orrerypb.Result{}})
+		k.settle()
+		k.held = true
+	}
+	if len(k.waiting) != 0 {
+		t.Fatalf("the second result did not wait: %v", k.waiting)
+	}
+	k.give(FireDue{Ref: 9, Term: k.term})
+	k.settle()
+
+	env, log := newTestProposer()
+	env.give(LeadershipGained{Term: k.term})
+	for _, m := range k.waiting {
+		env.give(m)
+	}
+	if len(log.proposed) != 1 || len(log.proposed[0].entry.GetCommands()) != 2 {
+		t.Errorf("got %v, want one entry with the result and the fire", log.proposed)
+	}
+}
+
 func TestACancelIsRepeatedUntilTheAttemptEnds(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	id := k.trigger()

@@ -86,6 +86,7 @@ type Propose struct {
 	Ref     uint64
 	Term    uint64 // the leadership in which the command was computed
 	Command *orrerypb.Command
+	More    bool // the sender's next message is a Propose in the same term, which may share the entry
 }
 
 // Proposed is the outcome of a command.

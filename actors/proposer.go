@@ -144,7 +144,9 @@ func (p *Proposer) propose(m Propose) {
 	if len(p.inFlight) == maxInFlight {
 		p.env.Emit(ProbeFlightsFull)
 	}
-	p.fill()
+	if !m.More {
+		p.fill()
+	}
 }
 
 // refuses returns why a command must not be proposed, or "".
