@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Go collects garbage whenever the heap has doubled. A busy member with a small state does that many times a second, and
-// marks the same state each time. It gets more room while that lasts; an idle member needs no more memory.
+// Go collects garbage whenever the heap has doubled. A busy process with a small state does that many times a second, and
+// marks the same state each time. It gets more room while that lasts; an idle one needs no more memory.
 const (
 	// collectEvery is the time between two collections below which the room grows.
-	collectEvery = time.Second
+	collectEvery = 2 * time.Second
 
 	// maxRoom is the most garbage that may gather, in bytes, unless the live heap is larger.
-	maxRoom = 128 << 20
+	maxRoom = 64 << 20
 )
 
 // paceCollector adjusts the garbage collector after each of its cycles, unless GOGC is set.

@@ -13,9 +13,9 @@ func TestTheCollectorGetsRoomOnlyWhileItIsBusy(t *testing.T) {
 		want    int
 	}{
 		{100, 0, 16 << 20, 200},
-		{200, 800 * time.Millisecond, 16 << 20, 250},
-		{800, time.Millisecond, 16 << 20, 800},
-		{800, 2 * time.Minute, 16 << 20, 100},
+		{200, 1600 * time.Millisecond, 16 << 20, 250},
+		{400, time.Millisecond, 16 << 20, 400},
+		{400, 2 * time.Minute, 16 << 20, 100},
 		{100, time.Millisecond, 1 << 30, 100},
 	} {
 		if got := nextPercent(c.percent, c.took, c.live); got != c.want {

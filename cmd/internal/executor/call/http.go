@@ -137,7 +137,10 @@ func isSafe(method string) bool {
 // transport returns the transport for calls with these options.
 func (c *httpExecutor) transport(key transportKey) (*http.Transport, error) {
 	for _, path := range []string{key.CertFile, key.KeyFile, key.CAFile} {
-		if info, err := os.Stat(path); path != "" && err == nil {
+		if path == "" {
+			continue
+		}
+		if info, err := os.Stat(path); err == nil {
 			key.modified += info.ModTime().String()
 		}
 	}
