@@ -153,7 +153,7 @@ func noticeAboutOf(row *orrerypb.Notification) noticeAbout {
 // lanesOf returns the host and address of a row's receiver. For the members' own webhooks, only
 // their kind and the scope are known.
 func lanesOf(row *orrerypb.Notification) [2]string {
-	host, address := row.GetKind()+row.GetRecord().GetScope(), ""
+	host, address := row.GetKind()+row.GetScope(), ""
 	if hook := row.GetWebhook(); hook != nil {
 		host, address = wire.ToWebhook(hook).Receiver(), hook.GetUrl()
 	}

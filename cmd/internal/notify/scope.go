@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // A scope sets defaults for its jobs. Its services replace those of the member, whose webhooks and mail server
@@ -40,14 +39,7 @@ func (h Hooks) servicesOf(scope *orrery.Scope) []Service {
 
 // scopeOf returns the definition of the scope that a notification belongs to, or nil.
 func (s *Sender) scopeOf(ctx context.Context, n *orrerypb.Notification) (*orrery.Scope, error) {
-	name := n.GetRecord().GetScope()
-	if n.GetKind() == store.NotificationLate { // it has no execution
-		view, err := s.job(ctx, n.GetJob(), n.GetUid())
-		if err != nil {
-			return nil, err
-		}
-		name = view.GetState().GetScope()
-	}
+	name := n.GetScope()
 	if name == "" {
 		return nil, nil
 	}

@@ -31,7 +31,7 @@ func (h *harness) define(scope orrery.Scope, secrets ...*orrerypb.SecretView) {
 
 func failureIn(id uint64, scope string) *orrerypb.Notification {
 	n := end(id, orrery.OutcomeFailed)
-	n.Record = &orrerypb.ExecutionRecord{Scope: scope}
+	n.Scope = scope
 	return n
 }
 
