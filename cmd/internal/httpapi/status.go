@@ -396,7 +396,7 @@ func (a *API) addUnplaced(c *call, s *api.Status) error {
 
 func (a *API) failedJob(c *call, v *orrerypb.JobView) api.FailedJob {
 	job := api.FromViewRedacted(v)
-	f := api.FailedJob{Job: job.Name, At: job.LastError.Time, Owner: job.Owner, Scope: job.Scope}
+	f := api.FailedJob{Job: job.Name, At: job.LastError.Time, Owner: job.Owner, Scope: job.InScope()}
 	ended := &orrerypb.ListExecutionsRequest{
 		Job: job.Name, Looks: scanPerRequest, Limit: 1, Outcomes: []uint32{uint32(orrery.OutcomeFailed), uint32(orrery.OutcomeLost)},
 	}

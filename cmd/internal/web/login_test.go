@@ -42,7 +42,7 @@ read: [support]
 ---
 {name: cart, scope: shop, schedule: "@hourly", command: "true"}
 ---
-{name: invoices, scope: billing, schedule: "@hourly", command: "false"}
+{name: invoices, metadata: {orrery/scope: billing}, schedule: "@hourly", command: "false"}
 ---
 {name: payroll, schedule: "@hourly", command: "false"}
 `

@@ -128,6 +128,25 @@ function caption(run) {
   return `${words[run.state]?.[1] ?? run.state}${run.took ? ` in ${span(run.took)}` : ""}${at ? `, ${when(at)}` : ""}`;
 }
 
+/**
+ * scopeOf returns the scope of a job, which its definition may name in either of two places; "" if it has none.
+ * @param {import("../api").Job} job
+ */
+export const scopeOf = (job) => job.scope || job.metadata?.["orrery/scope"] || "";
+
+/**
+ * notStartable says why Orrery cannot start a job; "" if it can.
+ * @param {import("../api").Job} job
+ */
+export const notStartable = (job) => (job.executor === "elsewhere" ? "The job runs elsewhere: Orrery only watches it." : "");
+
+/**
+ * jobLink links a job, unless the user may not read it: then the API says "a job of scope billing".
+ * @param {string} name
+ * @param {() => void} [onclick]
+ */
+export const jobLink = (name, onclick) => (name.includes(" ") ? h("span", null, name) : h("a", { href: jobAddress(name), onclick }, name));
+
 /** @param {string} job */
 export const jobAddress = (job, below = "") => `#/jobs/${encodeURIComponent(job)}${below}`;
 

@@ -7,7 +7,7 @@ import { h } from "../dom.js";
 import { go } from "../navigation.js";
 import { describeNotify } from "../notifications.js";
 import { plain } from "../output/ansi.js";
-import { action, dueIn, executionAddress, isBad, isOpen, jobAddress, lasting, linked, reasonText, streak, time, undoable } from "../parts.js";
+import { action, dueIn, executionAddress, isBad, isOpen, jobAddress, jobLink, lasting, linked, notStartable, reasonText, scopeOf, streak, time, undoable } from "../parts.js";
 import { schedule } from "../time.js";
 import { runsOf } from "./runs.js";
 
@@ -44,13 +44,13 @@ export function head(summary, refresh) {
     h("div", { class: "details", "data-key": "details" },
       job.description && h("p", { class: "description" }, linked(job.description)),
       h("p", { class: "soft facts-line" }, h("span", { class: "schedule", title: job.schedule || job.schedule_text }, job.schedule_text || job.schedule || "no schedule"),
-        job.scope && h("span", null, "in scope ", job.scope),
+        scopeOf(job) && h("span", null, "in scope ", scopeOf(job)),
         owner && h("span", null, "owned by ", mail ? h("a", { href: mail }, owner) : owner),
         job.uses && h("span", null, "uses ", Object.entries(job.uses).map(([resource, amount]) => `${resource}: ${amount}`).join(", ")),
         describeNotify(job) && h("span", null, describeNotify(job)),
         job.updated_at && h("span", null, "changed ", h("a", { href: jobAddress(name, "?tab=versions") }, time(job.updated_at, { ago: true }))))),
     h("div", { class: "actions", "data-key": "actions" },
-      action({ label: "Run now", role: "run", class: "primary", act: () => run(name) }),
+      action({ label: "Run now", role: "run", not: notStartable(job), class: "primary", act: () => run(name) }),
       h("a", { class: "button", href: jobAddress(name, "/edit") }, "Edit"),
       action({ label: job.disabled ? "Enable" : "Disable", role: "write", act: () => setDisabled(name, !job.disabled, refresh) }),
       h("a", { class: "button", href: `#/new?copy=${encodeURIComponent(name)}` }, "Copy"),
@@ -118,7 +118,7 @@ async function remove(job) {
   const sure = await openDialog(`Delete ${name}`, (close) => {
     if (dependents.length) {
       return [h("h2", null, `${name} cannot be deleted yet`), h("p", null, dependents.length === 1 ? "Another job runs after it. Change or delete that first:" : "Other jobs run after it. Change or delete them first:"),
-        h("ul", { class: "rows" }, dependents.map((other) => h("li", null, h("a", { href: jobAddress(other), onclick: () => close() }, other)))),
+        h("ul", { class: "rows" }, dependents.map((other) => h("li", null, jobLink(other, () => close())))),
         h("footer", null, h("button", { type: "button", onclick: () => close(), autofocus: true }, "Close"))];
     }
     const does = h("button", { class: "danger", "aria-disabled": "true" }, "Delete");

@@ -7,7 +7,7 @@ import { ask, choice, labelled } from "../form.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
 import { paramFields } from "../params.js";
-import { action, jobAddress, time, undoable } from "../parts.js";
+import { action, jobAddress, notStartable, time, undoable } from "../parts.js";
 import { cluster } from "../state.js";
 import { addDays, fields, plural } from "../time.js";
 import { zoneOf } from "./due.js";
@@ -40,7 +40,7 @@ export function dueActions(job, due) {
   return h("div", { class: "due-actions" },
     action({ label: "Skip next", role: "write", class: "small", not, act: () => pause(job.name, "/skip") }),
     action({ label: "Disable until…", role: "write", class: "small", not, act: () => disableUntil(job) }),
-    action({ label: "Backfill…", role: "run", class: "small", act: () => backfill(job) }));
+    action({ label: "Backfill…", role: "run", class: "small", not: notStartable(job), act: () => backfill(job) }));
 }
 
 /**

@@ -4,7 +4,7 @@
 import { run } from "../actions.js";
 import { h } from "../dom.js";
 import { team } from "../navigation.js";
-import { action, badge, dueIn, executionAddress, jobAddress, strip, time } from "../parts.js";
+import { action, badge, dueIn, executionAddress, jobAddress, notStartable, scopeOf, strip, time } from "../parts.js";
 
 /** @typedef {{name: string, gone?: boolean}} Row gone: it was deleted */
 
@@ -141,14 +141,14 @@ export const jobRow = (job, on, select) => [
   h("div", { class: "last" }, last(job)),
   h("div", { class: "next" }, job.gone ? badge("skipped", "deleted") : job.disabled ? badge("disabled") : dueIn(job.next, job.timezone)),
   h("div", { class: "owner" }, job.owner && h("a", { href: `#/jobs?${new URLSearchParams({ owner: job.owner })}`, title: `All jobs of ${job.owner}` }, job.owner)),
-  h("div", { class: "does" }, !job.gone && action({ label: "Run", role: "run", scope: job.scope ?? "", class: "small", name: `Run ${job.name}`, act: () => run(job.name) })),
+  h("div", { class: "does" }, !job.gone && action({ label: "Run", role: "run", scope: scopeOf(job), not: notStartable(job), class: "small", name: `Run ${job.name}`, act: () => run(job.name) })),
 ];
 
 /** @param {JobRow} job */
 function about(job) {
   const labels = Object.entries(job.labels ?? {}).slice(0, labelled);
   const called = job.displayname && job.displayname !== job.name ? job.displayname : "";
-  const scope = !team() && job.scope;
+  const scope = !team() && scopeOf(job);
   return (scope || called || labels.length > 0) && h("div", { class: "labels" }, scope && h("b", { title: "Its scope" }, scope), called && h("span", null, called),
     labels.map(([name, value]) => h("a", { href: `#/jobs?${new URLSearchParams({ [`labels[${name}]`]: value })}`, title: `All jobs with ${name}=${value}` }, `${name}=${value}`)));
 }

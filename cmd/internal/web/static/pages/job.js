@@ -12,7 +12,7 @@ import { chart, ran, runsOf } from "../job/runs.js";
 import { versions } from "../job/versions.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
-import { copy, empty, isBad, isOpen, jobAddress } from "../parts.js";
+import { copy, empty, isBad, isOpen, jobAddress, scopeOf } from "../parts.js";
 import { subject, watch } from "../state.js";
 import { plural, zone } from "../time.js";
 import { yaml } from "../yaml.js";
@@ -48,9 +48,9 @@ export function open(page) {
       rest.hidden = !summary;
       if (!summary) return gone(name);
       page.title(summary.job.displayname || name);
-      if (zone.job !== zoneOf(summary.job) || subject.scope !== (summary.job.scope ?? "")) {
+      if (zone.job !== zoneOf(summary.job) || subject.scope !== scopeOf(summary.job)) {
         zone.job = zoneOf(summary.job);
-        subject.scope = summary.job.scope ?? "";
+        subject.scope = scopeOf(summary.job);
         for (const part of [due, notices, booked, ...Object.values(opened)]) part.redraw?.();
       }
       show(chartBody, chart(runsOf(summary.runs).slice(0, 20), name));
