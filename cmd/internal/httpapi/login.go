@@ -170,7 +170,7 @@ func (a *API) admitPerson(c *call, l *logins, pending pendingLogin) (half string
 	return half, nil
 }
 
-// noRole tells a person what an admin needs to know.
+// noRole refuses a person, with the facts that an admin needs to give them a role.
 func noRole(p login.Person) error {
 	reports := "no groups"
 	if len(p.Groups) > 0 {
