@@ -403,6 +403,9 @@ func (r *run) restore(s step) error {
 	_, _ = io.WriteString(part, text([]any{s.Def.body(s.Name)}))
 	_ = file.Close()
 	answer, err := r.write("POST", "/v1/restore", form.String(), want)
+	if wantText == "fail create " {
+		r.made[len(r.made)-1].status = 503 // like a rejected list, it may have an effect when it is repeated
+	}
 	if err == nil && want == 200 && !strings.Contains(answer.Body.String(), wantText) {
 		err = fmt.Errorf("got %s, want %s", answer.Body, wantText)
 	}
