@@ -76,7 +76,7 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 		if e.Schedule == nil {
 			return nil, e.Unreadable
 		}
-		command.NextNs = wire.Nanos(e.Schedule.Next(e.decidedUntil(settled)))
+		command.NextNs = wire.Nanos(e.Schedule.Reaching(e.at).Next(e.decidedUntil(settled)))
 	}
 	return &orrerypb.Command_SetEnabled{SetEnabled: command}, nil
 }

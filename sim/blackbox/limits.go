@@ -38,7 +38,7 @@ func (j *judge) limits(job *job) {
 		switch ran, open := end-p.Started, end-min(j.created(p), begun[id]); {                        // a clock that is ahead fires before the due time
 		case p.Result.Reason == "timeout" && ran < least(timeout):
 			j.breach(end, "%s: attempt %v was ended by its timeout after %v, but that is %v", job.name, p.Attempt, ran, timeout)
-		case p.Result.Reason == "deadline" && open < least(deadline) && !j.timeWrong(end-max(open, ran), end):
+		case p.Result.Reason == "deadline" && open < least(deadline) && j.created(p) < end && !j.timeWrong(end-max(open, ran), end):
 			j.breach(end, "%s: attempt %v was ended by its deadline after %v, but that is %v", job.name, p.Attempt, open, deadline)
 		case ran > most(timeout)+grace:
 			j.breach(end, "%s: attempt %v ran for %v, but its timeout is %v", job.name, p.Attempt, ran, timeout)
