@@ -17,6 +17,9 @@ const (
 	// Apply some milliseconds. The fires of a single job always fit.
 	maxDue = orrery.MaxFires
 
+	// maxSkips is how many spans of one job's due times an entry skips: a small part of it.
+	maxSkips = 32
+
 	// fireEvery is the shortest time between two FireDues, unless more is due than fits into one.
 	// Under load, due times share entries: with one each, the log would take twice the processor
 	// time. Due times that are further apart are never delayed.
@@ -442,14 +445,13 @@ func (s *Scheduler) due(m DueRead) (items []DueItem, moves []*orrerypb.MovedDue)
 			deferred[uid] = deferredJob{head, s.env.Boot() + unreadableFor}
 			continue
 		}
-		item, move, err := s.dueItem(job, pauses, m.Config, now, takingOver)
+		decided, move, err := s.dueItems(job, pauses, m.Config, now, takingOver)
 		if err != nil {
 			s.env.Emit(ScheduleUnreadable{Job: job.Record.GetJob().GetName(), UID: uid, Version: head.version, Err: err})
 			deferred[uid] = deferredJob{head, s.env.Boot() + unreadableFor}
 			continue
 		}
-		fires += max(1, len(item.Item.GetDecision().GetFires()))
-		if fires > maxDue {
+		if fires += max(1, weight(decided)); fires > maxDue {
 			s.env.Emit(ProbePageOfDuesFull)
 			maps.Copy(s.deferred, deferred)
 			s.more = true
@@ -458,12 +460,12 @@ func (s *Scheduler) due(m DueRead) (items []DueItem, moves []*orrerypb.MovedDue)
 		if move != nil {
 			moves = append(moves, move)
 		} else {
-			items = append(items, item)
+			items = append(items, decided...)
 		}
 		s.fired[uid] = head
 	}
 	s.deferred = deferred // forget those that are no longer in the state
-	s.more = len(items)+len(moves) == maxDue
+	s.more = len(items)+len(moves) >= maxDue
 	return items, moves
 }
 
@@ -481,16 +483,17 @@ func (s *Scheduler) shouldDefer(uid orrery.UID, head, fired jobHead) (deferredJo
 	return deferredJob{head, s.env.Boot() + ignoredFor}, true
 }
 
-// dueItem returns the decision for a job, or else its move.
-func (s *Scheduler) dueItem(due store.DueJob, pauses orrery.Pauses, config orrery.ClusterConfig, now time.Time, takingOver bool) (DueItem, *orrerypb.MovedDue, error) {
-	record, job := due.Record, &due.Job
+// dueItems returns the decisions for a job, or else its move. There are several if the job has missed several
+// windows of a pause, each of which ends a decision.
+func (s *Scheduler) dueItems(due store.DueJob, pauses orrery.Pauses, config orrery.ClusterConfig, now time.Time, takingOver bool) ([]DueItem, *orrerypb.MovedDue, error) {
+	job := &due.Job
 	schedule, head := s.timeline(due.Definition, due.Head, due.State)
 	if schedule == nil {
-		return DueItem{}, nil, due.Unreadable
+		return nil, nil, due.Unreadable
 	}
 	if !head.Equal(due.Head) {
 		s.env.Emit(ProbeDueBeforeWalk)
-		return DueItem{}, movedTo(due.Definition, due.Head, head), nil
+		return nil, movedTo(due.Definition, due.Head, head), nil
 	}
 	if takingOver && s.env.Knob(KnobDkron541) {
 		head = schedule.Prev(head.Add(-1))
@@ -499,8 +502,29 @@ func (s *Scheduler) dueItem(due store.DueJob, pauses orrery.Pauses, config orrer
 	decision, window := s.decideIn(pauses, schedule, job.MisfirePolicy(config), head, now)
 	if window.Pause != "" {
 		s.env.Emit(ProbeJobHeld)
-		return DueItem{}, heldBy(pauses, now, movedTo(due.Definition, head, head)), nil
+		return nil, heldBy(pauses, now, movedTo(due.Definition, head, head)), nil
 	}
+	items := []DueItem{s.dueItem(due, schedule, decision, config)}
+	for len(pauses) > 0 && len(decision.Fires) == 0 && len(items) < maxSkips {
+		decision, _ = s.decideIn(pauses, schedule, job.MisfirePolicy(config), decision.Next, now)
+		if decision.Due.IsZero() || len(decision.Fires) > 0 {
+			break
+		}
+		items = append(items, s.dueItem(due, schedule, decision, config))
+	}
+	return items, nil, nil
+}
+
+// weight returns what items count for in an entry: their fires, and at least one each.
+func weight(items []DueItem) (n int) {
+	for _, due := range items {
+		n += max(1, len(due.Item.GetDecision().GetFires()))
+	}
+	return n
+}
+
+func (s *Scheduler) dueItem(due store.DueJob, schedule *orrery.Schedule, decision orrery.Decision, config orrery.ClusterConfig) DueItem {
+	record, job := due.Record, &due.Job
 	s.emitDecisionProbes(schedule, decision)
 	if s.env.Knob(KnobForgetDue) {
 		decision.Fires = nil
@@ -509,11 +533,11 @@ func (s *Scheduler) dueItem(due store.DueJob, pauses orrery.Pauses, config orrer
 		Item: &orrerypb.FireItem{
 			Uid: record.GetUid(), Version: record.GetVersion(), Decision: decisionOrNil(decision),
 		},
-		Placement: s.catalog.Placement(job, config),
+		Placement: job.Placement(config),
 		Priority:  job.Priority,
 		Start:     len(decision.Fires) > 0 && mayStart(job, due.Open) && len(job.Uses) == 0,
 		Key:       record.GetUid()*0x9e3779b97f4a7c15 ^ uint64(wire.Nanos(due.Head)), // any bits will do: Choose mixes them
-	}, nil, nil
+	}
 }
 
 // emitDecisionProbes emits probes for rare decisions.

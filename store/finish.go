@@ -275,7 +275,7 @@ func (q query) progress(def *Definition, j *orrerypb.JobState, due time.Time, da
 	}
 	for _, id := range openIDs(q.t, j.Uid) {
 		x := loadExecution(q.t, id)
-		if x.Date == date && awaits(x) && p.Due.IsZero() {
+		if x.Date == date && awaits(x) {
 			p.Due = wire.Time(x.CreatedNs) // it can still make up for an earlier failure
 		}
 		if x.Date != date || awaits(x) || p.Runs {

@@ -40,7 +40,7 @@ func TestWithoutAToken(t *testing.T) {
 	defer agent.Close()
 	t.Setenv("ORRERY_TOKEN", "")
 	for token, want := range map[string]string{
-		"":      "orrery: " + agent.URL + " requires an API token: set ORRERY_TOKEN or --token\n",
+		"":      "orrery: " + agent.URL + " requires an API token: run orrery login, or set ORRERY_TOKEN or --token\n",
 		"wrong": "orrery: not let in: Bearer wrong\n",
 	} {
 		if _, stderr, code := run(t, "", "job", "list", "--addr", agent.URL, "--token", token); code != exitDenied || stderr != want {

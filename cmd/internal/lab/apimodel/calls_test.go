@@ -98,6 +98,7 @@ type written struct {
 	method, path, body, key string
 	status                  int
 	version, execution      string
+	noCalendar              bool // the API rejected it without asking the state
 }
 
 func newRun(knobs ...string) *run {
@@ -116,7 +117,8 @@ func (r *run) pass(d time.Duration) {
 func (r *run) write(method, path, body string, want int) (*httptest.ResponseRecorder, error) {
 	key := strconv.Itoa(len(r.made))
 	answer := r.ask(method, path, body, key)
-	r.made = append(r.made, written{method, path, body, key, answer.Code, answer.Header().Get("X-Orrery-Version"), answer.Header().Get("X-Orrery-Execution")})
+	r.made = append(r.made, written{method, path, body, key, answer.Code, answer.Header().Get("X-Orrery-Version"), answer.Header().Get("X-Orrery-Execution"),
+		strings.Contains(body, `"days"`) && (answer.Code == 400 || strings.Contains(answer.Body.String(), "fail create"))})
 	r.pass(time.Second)
 	if answer.Code != want {
 		return answer, fmt.Errorf("answered %d %s, want %d", answer.Code, strings.TrimSpace(answer.Body.String()), want)
@@ -403,9 +405,6 @@ func (r *run) restore(s step) error {
 	_, _ = io.WriteString(part, text([]any{s.Def.body(s.Name)}))
 	_ = file.Close()
 	answer, err := r.write("POST", "/v1/restore", form.String(), want)
-	if wantText == "fail create " {
-		r.made[len(r.made)-1].status = 503 // like a rejected list, it may have an effect when it is repeated
-	}
 	if err == nil && want == 200 && !strings.Contains(answer.Body.String(), wantText) {
 		err = fmt.Errorf("got %s, want %s", answer.Body, wantText)
 	}
@@ -530,7 +529,7 @@ func (r *run) again(nth int) error {
 		return nil
 	}
 	w := r.made[len(r.made)-1-nth]
-	if w.status == 503 || w.status != 200 && strings.HasSuffix(w.path, ":apply") {
+	if w.status == 503 || w.noCalendar || w.status != 200 && strings.HasSuffix(w.path, ":apply") {
 		return nil // it had no effect, and may have one now
 	}
 	answer := r.ask(w.method, w.path, w.body, w.key)
