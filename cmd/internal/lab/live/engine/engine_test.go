@@ -78,7 +78,7 @@ func TestAScenarioIsRunAndChecked(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, story.String())
 	}
-	unused := []string{"no-overlap", "timely", "paused", "foretold", "backfilled", "booked", "handed", "mended", "within", "in-turn"} // by this scenario
+	unused := []string{"no-overlap", "timely", "paused", "foretold", "backfilled", "booked", "handed", "mended", "within", "in-turn", "heard", "apart"} // by this scenario
 	for _, v := range r.Verdicts {
 		const breaks = "one-attempt-at-a-time"
 		switch {
