@@ -130,6 +130,8 @@ func (d *Dispatcher) Receive(msg any) {
 		}
 		d.clock.Clock = m.Clock
 		d.advance()
+	case StampedAhead:
+		d.lastAt = m.At
 	case CatalogChanged:
 		d.catalog, d.capacityFreed = m.Catalog, true
 	case dispatcherTick:

@@ -47,6 +47,9 @@ type SetClock struct {
 	Clock Clock
 }
 
+// StampedAhead tells the Dispatcher that the state has a stamp in the future, which a step of zero corrects.
+type StampedAhead struct{ At time.Time }
+
 // ClockSet gives a leader actor the cluster's time. From the Store.
 type ClockSet struct {
 	Clock Clock
@@ -485,7 +488,7 @@ func Kinds() []any {
 	return append([]any{
 		// Between the actors of a member.
 		Start{}, LeadershipGained{}, LeadershipLost{}, Happened{}, Applied{}, Propose{}, Proposed{}, FireDue{}, BackoffElapsed{},
-		LeaderHeard{}, MemberChanged{}, RosterWanted{}, RosterRead{}, ClockHeard{}, SetClock{}, ClockSet{}, Ask{}, Answered{}, Drain{},
+		LeaderHeard{}, MemberChanged{}, RosterWanted{}, RosterRead{}, ClockHeard{}, SetClock{}, ClockSet{}, StampedAhead{}, Ask{}, Answered{}, Drain{},
 		ReadDue{}, DueRead{}, ReadNextDues{}, NextDuesRead{}, ReadReady{}, ReadyRead{}, ReadOpen{}, OpenRead{},
 		ReadExecutions{}, ExecutionsRead{}, ReadSecrets{}, SecretsRead{}, ReadStarts{}, StartsRead{}, ReadOutbox{}, OutboxRead{},
 		ReadNotifications{}, NotificationsRead{}, ReadRetention{}, RetentionRead{}, ReadJob{}, JobRead{}, ReadVersion{}, VersionRead{},

@@ -115,7 +115,7 @@ func (s *Store) apply(m store.Committed) {
 	}
 	entry := s.decode(m)
 	s.emitProbes(m, entry)
-	catalog := s.state.Catalog()
+	catalog, stamped := s.state.Catalog(), s.state.Meta().GetLastAtNs()
 	answers, events := s.state.Apply(m.Index, m.Term, entry)
 	s.log.Applied(m.Index)
 	s.publishCatalog(catalog, s.active)
@@ -134,6 +134,16 @@ func (s *Store) apply(m store.Committed) {
 	}
 	if s.term != 0 {
 		s.publish(m.Index, events)
+		s.checkStamp(stamped)
+	}
+}
+
+// checkStamp tells the Dispatcher if the state's latest stamp has leapt into the future: a command that was computed
+// before the time stepped back was applied after it.
+func (s *Store) checkStamp(former int64) {
+	latest, skew := s.state.Meta().GetLastAtNs(), s.state.Config().MaxClockSkew
+	if time.Duration(latest-former) > skew && s.clock.Known() && wire.Time(latest).Sub(s.clock.At(s.env.Boot())) > skew {
+		s.env.Send(Address{Actor: DispatcherName}, StampedAhead{wire.Time(latest)})
 	}
 }
 
