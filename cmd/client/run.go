@@ -26,7 +26,7 @@ type runRequest struct {
 func Params(values map[string]string) RunOption { return func(r *runRequest) { r.params = values } }
 
 // Key books the run under a key, which runs only once: until a week after its end, the same key returns the same
-// run, whoever asks. This makes Run safe to repeat after a crash or an Unknown error. While a booking waits for its
+// run, even for different callers. This makes Run safe to repeat after a crash or an Unknown error. While a booking waits for its
 // time, a pause or the job's overlap policy, the same key replaces it. An empty key is Invalid.
 func Key(key string) RunOption { return func(r *runRequest) { r.query.Set("key", key) } }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
-// maxLogin limits login-lasts. Whoever leaves the company keeps their roles for that long.
+// maxLogin limits login-lasts. A person who leaves the company keeps their roles for that long.
 const maxLogin = 30 * 24 * time.Hour
 
 // Login describes the identity provider, if OIDCIssuer is set. It reads OIDCCAFile.

@@ -34,7 +34,7 @@ const (
 	headerFollow    = "X-Orrery-Follow"    // in an output: value of after or Last-Event-ID that continues this response
 	headerLine      = "X-Orrery-Line"      // in output records: number of the first line
 	headerOutcome   = "X-Orrery-Outcome"   // outcome of an awaited run
-	headerReadOnly  = "X-Orrery-Read-Only" // limits the caller to the role read, whatever its token
+	headerReadOnly  = "X-Orrery-Read-Only" // limits the caller to the role read, even if its token allows more
 	headerKey       = "Idempotency-Key"    // writes with the same key take effect once
 	headerIssued    = "X-Orrery-Issued"    // RFC 3339: when the write was first sent; equal in every retry
 )

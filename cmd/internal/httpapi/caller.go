@@ -86,7 +86,7 @@ type reach uint8
 const (
 	anyone    reach = iota // nowhere, and no token
 	anyCaller              // nowhere
-	someScope              // in the scope of whatever the operation touches
+	someScope              // in the scope of the object that the operation reads or changes
 	allScopes              // in the whole cluster
 )
 

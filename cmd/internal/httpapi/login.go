@@ -143,7 +143,7 @@ func (a *API) finishLogin(c *call, q callbackParams) error {
 	return nil
 }
 
-// admitPerson stores a login for whoever the provider confirms, and makes it the caller. It returns the member's half
+// admitPerson stores a login for the person that the provider confirms, and makes it the caller. It returns the member's half
 // of the token. A browser has no other half, and needs none: its cookie names the hash.
 func (a *API) admitPerson(c *call, l *logins, pending pendingLogin) (half string, err error) {
 	c.who.way = store.WayLogin

@@ -11,7 +11,7 @@ import (
 )
 
 // A watched crontab has orrery as its SHELL, and these variables. Its lines with commands are unchanged, so cron
-// reads them as before, whatever quotes or percent signs they have.
+// reads them as before, including their quotes and percent signs.
 const (
 	VarPing  = "ORRERY_PING"  // URL up to the job's name
 	VarJob   = "ORRERY_JOB"   // job of the next line; empty: none

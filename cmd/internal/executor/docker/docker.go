@@ -3,7 +3,7 @@
 // A container belongs to the engine, so it outlives the supervisor, and the next one takes it over
 // by its name. These rules keep it from running twice:
 //
-//   - It is started once, by the supervisor that created it, whatever became of that request.
+//   - It is started once, by the supervisor that created it, even if the outcome of that request is unknown.
 //   - Only the engine says that it has ended. While the engine is away, the attempt runs.
 //   - It is removed when its result is on disk, never by itself, which would lose the exit code.
 package docker

@@ -413,7 +413,7 @@ func (s *Supervisor) enforceLease(p *process) {
 const exitForced = 128 + 15
 
 // exited handles the exit of a started process. If it was terminated, the reason for that counts,
-// whatever its exit code, unless it turns out to have ended before.
+// regardless of its exit code, unless it turns out to have ended before.
 func (s *Supervisor) exited(p *process, e task.Exit) {
 	<-p.started
 	s.mu.Lock()
