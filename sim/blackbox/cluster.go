@@ -15,6 +15,7 @@ type cluster struct {
 	timeless  spans            // most clocks are wrong; see wrongClocks
 	lossy     spans            // the network loses frames
 	reachable map[string]spans // by member: it works, and reaches every possible leader
+	narrowed  map[string]spans // by member: only its small frames do, such as heartbeats
 	full      map[string]spans // by member: processes take all its slots
 	available map[string]spans // by member: it has been there for a while, and has a free slot
 }
@@ -32,7 +33,7 @@ const (
 )
 
 func watch(h *promise.History) *cluster {
-	c := &cluster{reachable: map[string]spans{}, full: map[string]spans{}, available: map[string]spans{}}
+	c := &cluster{reachable: map[string]spans{}, narrowed: map[string]spans{}, full: map[string]spans{}, available: map[string]spans{}}
 	changes := changesOf(h)
 	since, among := time.Duration(0), "" // the last change among the servers
 	for i, at := range changes[:len(changes)-1] {
@@ -56,8 +57,12 @@ func watch(h *promise.History) *cluster {
 		small := now.forSmallFrames() // a leader behind narrow links stays while its entries are small
 		staying := small.leaders()
 		for _, m := range h.Members {
-			if len(leaders) > 0 && !now.broken[m.Name] && now.reaches(m.Name, leaders) && small.reaches(m.Name, staying) {
+			switch {
+			case len(leaders) == 0 || now.broken[m.Name] || !small.reaches(m.Name, staying):
+			case now.reaches(m.Name, leaders):
 				c.reachable[m.Name] = append(c.reachable[m.Name], span{at, until})
+			default:
+				c.narrowed[m.Name] = append(c.narrowed[m.Name], span{at, until})
 			}
 		}
 	}

@@ -224,7 +224,11 @@ func (j *judge) reported(p *promise.Process) time.Duration {
 	if p.Ended < 0 {
 		return forever
 	}
-	return min(j.works.within(j.reachable[p.Member].after(settle)).clock(p.Ended, time.Second), j.works.clock(p.Ended, j.lostAfter()+settle))
+	silent := j.works
+	if len(p.Result.Output) > 0 { // its result may be too large for a link that its heartbeats pass
+		silent = silent.without(j.narrowed[p.Member])
+	}
+	return min(j.works.within(j.reachable[p.Member].after(settle)).clock(p.Ended, time.Second), silent.clock(p.Ended, j.lostAfter()+settle))
 }
 
 // occupied returns when a job had as many open executions as it may, among those that count.
