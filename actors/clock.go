@@ -170,6 +170,7 @@ func (d *Dispatcher) findTime() {
 	if median.at.Before(d.lastAt.Add(-d.config.MaxClockSkew)) || !decided && median.uptime < other.uptime {
 		median = other
 	}
+	median.clock.agreed = true // if it is set back, that is a correction
 	d.setClock(Clock{Wall: median.at, Boot: d.env.Boot()})
 }
 
