@@ -49,7 +49,7 @@ func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssign
 		c.save(x)
 		return true
 	}
-	changed := false
+	changed, started := false, hasStarted(x)
 	for _, s := range slots {
 		if int(s.Slot) >= len(x.Slots) || s.Place.GetMember() == "" {
 			continue
@@ -60,10 +60,14 @@ func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssign
 			changed = true
 		}
 	}
-	if changed {
-		c.save(x)
+	if !changed {
+		return false
 	}
-	return changed
+	if !started {
+		c.markStarted(x)
+	}
+	c.save(x)
+	return true
 }
 
 // firstPlaces returns the places of first attempts on slots 0, 1, 2 …; whole is false if the
@@ -80,12 +84,17 @@ func firstPlaces(slots []*orrerypb.SlotAssignment) (places []*orrerypb.Place, wh
 
 // createSlots creates the slots of an execution, one per member, and starts their first attempts.
 func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
-	x.StartedNs, x.Ready = c.at, false
-	x.Slots = make([]*orrerypb.SlotRecord, len(places))
+	x.Ready, x.Slots = false, make([]*orrerypb.SlotRecord, len(places))
 	for i, place := range places {
 		x.Slots[i] = &orrerypb.SlotRecord{}
 		c.beginAttempt(x, i, place)
 	}
+	c.markStarted(x)
+}
+
+// markStarted follows the first attempts of an execution.
+func (c *transaction) markStarted(x *execution) {
+	x.StartedNs = c.at
 	c.watch(x)
 	c.notifyStart(x)
 }
@@ -98,10 +107,7 @@ func (c *transaction) pinSlots(x *execution) {
 			State: uint32(orrery.StateBackoff), Member: member, BackoffSetNs: c.at, BackoffTerm: c.s.term,
 		})
 	}
-	x.StartedNs = c.at
 	c.markReleased(x)
-	c.watch(x)
-	c.notifyStart(x)
 	c.save(x)
 }
 
@@ -397,7 +403,7 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 		slot.Member, slot.Fence = former.Member, former.Fence
 	}
 	if !hasStarted(x) {
-		x.StartedNs = 0
+		x.StartedNs, x.Watch = 0, nil
 	}
 	slot.State = uint32(orrery.StateBackoff)
 	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, 0, c.s.term
@@ -423,7 +429,7 @@ func hasStarted(x *execution) bool {
 // requeue makes an execution wait for members as before its first assignment. If it was due
 // too long ago, that is a missed due time.
 func (c *transaction) requeue(x *execution) {
-	x.Slots, x.Watch, x.Ready = nil, nil, true
+	x.Slots, x.Ready = nil, true
 	if c.tooLate(x) {
 		c.skipLate(x)
 		return
