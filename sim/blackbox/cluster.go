@@ -77,7 +77,8 @@ func watch(h *promise.History) *cluster {
 
 // changesOf lists the times at which a fault began or ended, from 0 to forever.
 func changesOf(h *promise.History) []time.Duration {
-	times := []time.Duration{0, h.Healed, forever}
+	_, misled := h.Misled()
+	times := []time.Duration{0, h.Healed, misled, forever}
 	for _, f := range h.Faults {
 		times = append(times, f.From, f.From+1, f.From+stuck, max(f.To, 0))
 	}
@@ -143,10 +144,9 @@ func torn(h *promise.History, tear *promise.Fault, at time.Duration) bool {
 // rotten returns what a rotting disk amounts to at a time. A running agent does not read its disk, but one that has
 // stopped meanwhile cannot start, as after a crash.
 func rotten(h *promise.History, rot *promise.Fault, at time.Duration) *promise.Fault {
-	stops := []string{"crash", "power-loss", "tear", "leave", "out-of-memory", "upgrade", "rolling-restart", "rekey"}
 	down := slices.DeleteFunc(slices.Clone(rot.Members), func(m string) bool {
 		return !slices.ContainsFunc(h.Faults, func(f promise.Fault) bool {
-			return slices.Contains(stops, f.Verb) && slices.Contains(f.Members, m) && f.From <= at && (f.To < 0 || f.To >= rot.From)
+			return f.Restarts() && slices.Contains(f.Members, m) && f.From <= at && (f.To < 0 || f.To >= rot.From)
 		})
 	})
 	if len(down) == 0 {
@@ -269,7 +269,8 @@ func wrongClocks(h *promise.History, at time.Duration) bool {
 			servers += vote
 		}
 	}
-	return servers > 0 || members > 0
+	from, to := h.Misled()
+	return servers > 0 || members > 0 || from <= at && at < to
 }
 
 // full returns when all slots of a member are taken by processes that really run there, or were until just now.

@@ -183,6 +183,9 @@ func (es editions) pausing(h *promise.History, zone func(string) *time.Location,
 			missed = append(missed, definitionOf(r, h.Start).Missed)
 		}
 		p.held = join(append(p.held, windows.within(spans{e.may})...))
+		if windows.touch(e.may.to, e.may.to+slack) { // the leader's clock may be ahead
+			p.held = join(append(p.held, span{e.may.to - 1, e.may.to}))
+		}
 		if slices.Contains(missed, scenario.MisfireSkip) {
 			p.dropped = join(append(p.dropped, windows...))
 		}

@@ -92,7 +92,8 @@ func (j *judge) tooLate(job *job, p *promise.Process) {
 	}
 	missed := 0
 	for _, due := range job.dues {
-		if late := due + 2*j.misfireAfter() + 3*time.Second; due >= p.Due && p.Started > late && !job.begunBy(due, late) && !job.dropped.touch(due, due) {
+		late, undecided := due+2*j.misfireAfter()+3*time.Second, due > p.Due && job.held.cover(due, p.Started)
+		if due >= p.Due && p.Started > late && !job.begunBy(due, late) && !job.dropped.touch(due, due) && !undecided {
 			missed++
 		}
 	}

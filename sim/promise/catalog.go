@@ -197,13 +197,7 @@ func (h *History) held(j *job) spans {
 	}
 	until := h.End
 	for _, v := range slices.Backward(j.versions) {
-		all = append(all, h.pausedBetween(v.coveredBy, v.at, until)...)
-		for _, c := range h.ledger().catalogs { // a pause holds from its stamp on, even if the time was behind
-			if v.at <= c.at && c.at <= until && h.ledger().pausedAt(v, c.point) {
-				all = append(all, span{h.wall(c.stamp), c.at})
-			}
-		}
-		until = v.at
+		all, until = append(all, h.pausedBetween(v.coveredBy, v.at, until)...), v.at
 	}
 	return join(all)
 }

@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -9,6 +10,9 @@ const (
 	// clockRecovery is how long the cluster may take to follow the majority of clocks once they are correct again: it
 	// must notice, set its time, and revise the decisions that it made by the wrong time.
 	clockRecovery = 15 * time.Second
+
+	// syncGrace is how long after its machine has booted a clock that is behind does not count.
+	syncGrace = 10 * time.Minute
 
 	// maxWalked is the maximum number of due times compared for each version of a job.
 	maxWalked = 10_000
@@ -34,6 +38,9 @@ func clocksDoNoHarm(t *checker) {
 
 func newTimekeeping(t *checker) *timekeeping {
 	w := &timekeeping{checker: t, skew: t.Config.WithDefaults().MaxClockSkew, unknowable: t.mostlyWrong()}
+	if from, to := t.Misled(); from < to {
+		w.unknowable = join(append(w.unknowable, span{from, to}))
+	}
 	for _, fail := range w.unknowable {
 		for _, d := range join(t.disturbed()) { // short-lived leaders have no time to correct it
 			if d.from <= fail.to && fail.to < d.to {
@@ -70,7 +77,8 @@ type timekeeping struct {
 // mostlyWrong returns the times at which the clocks of more than half of the members were wrong enough to
 // mislead a leader, plus the recovery after each. Half of them are enough where nothing breaks the tie: once
 // members have left, if the clocks were wrong before the log had its first time stamp, and if they drifted.
-// A member that has been down for lost_after has no vote.
+// A member that has been down for lost_after has no vote. Once all agents have restarted, a bare majority of the
+// servers may find the time, and the last stamp does not tell close clocks apart.
 func (h *History) mostlyWrong() spans {
 	var turns []time.Duration
 	clocks := map[string][]piece{}
@@ -92,7 +100,8 @@ func (h *History) mostlyWrong() spans {
 			outages = append(outages, f)
 		}
 	}
-	for _, f := range slices.Concat(leaves, outages) {
+	restarts, restarted := h.restarts()
+	for _, f := range slices.Concat(leaves, outages, restarts) {
 		turns = append(turns, f.From, f.until(h))
 	}
 	skew, stamped := h.Config.WithDefaults().MaxClockSkew, h.End
@@ -100,7 +109,7 @@ func (h *History) mostlyWrong() spans {
 		stamped = h.Commits[i].At
 	}
 	return h.periodsWhen(turns, clockRecovery, func(from, to time.Duration) bool {
-		off, left, undetectable := 0, 0, false
+		off, near, left, undetectable := 0, 0, 0, false
 		outvoted := 0 // among the members that have a vote: wrong clocks, less correct ones
 		for name, pieces := range clocks {
 			hits := func(f Fault) bool { return slices.Contains(f.Members, name) && f.From <= from && to <= f.until(h) }
@@ -114,26 +123,66 @@ func (h *History) mostlyWrong() spans {
 			}); i >= 0 {
 				off, vote = off+1, 1
 				undetectable = undetectable || pieces[i].At <= stamped || slices.ContainsFunc(pieces[:i+1], func(p piece) bool { return p.PPM != 0 })
+				if from >= restarted && pieces[i].ahead(from).Abs() < time.Minute {
+					near++
+				}
 			}
 			if !slices.ContainsFunc(outages, hits) {
 				outvoted += vote
 			}
 		}
-		return 2*off > len(clocks) || outvoted > 0 || (left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left
+		heard := len(clocks) - left
+		if slices.ContainsFunc(restarts, func(f Fault) bool { return f.From <= from && to <= f.until(h) }) {
+			heard = h.servers()/2 + 1
+		}
+		return 2*off > len(clocks) || outvoted > 0 || (left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left || near > 0 && 2*near >= heard
 	})
+}
+
+// restarts returns the faults that restart agents, and when they had hit all members, or the end of the run.
+func (h *History) restarts() (faults []Fault, all time.Duration) {
+	faults = slices.DeleteFunc(slices.Clone(h.Faults), func(f Fault) bool { return !f.Restarts() })
+	for _, m := range h.Members {
+		i := slices.IndexFunc(faults, func(f Fault) bool { return slices.Contains(f.Members, m.Name) })
+		if i < 0 {
+			return faults, h.End
+		}
+		all = max(all, faults[i].From)
+	}
+	return faults, all
+}
+
+func (h *History) servers() (n int) {
+	for _, m := range h.Members {
+		if m.Server {
+			n++
+		}
+	}
+	return n
+}
+
+// Misled returns the period in which a lone member may distrust its correct clock; it is empty if there is none. That
+// clock was ahead shortly before a power loss. Afterwards it is behind the log, like one that is not synchronized yet.
+func (h *History) Misled() (from, to time.Duration) {
+	if len(h.Members) > 1 {
+		return 0, 0
+	}
+	for _, f := range h.Faults {
+		if (f.Verb == "power-loss" || f.Verb == "tear") && slices.ContainsFunc(h.clockOf(h.Members[0].Name), func(p piece) bool {
+			return p.At <= f.until(h) && f.From-clockRecovery <= p.to && p.ahead(p.to) > h.Config.WithDefaults().MaxClockSkew
+		}) {
+			from, to = cmp.Or(from, f.From), f.until(h)+syncGrace+clockRecovery
+		}
+	}
+	return from, to
 }
 
 // disturbed returns the times when faults other than those of clocks may delay decisions. A minority of
 // stopped servers delays them only when they stop, and when they return.
 func (h *History) disturbed() []span {
-	rest, servers := CalmBound(h.Config, Params{}), 0
+	rest, servers := CalmBound(h.Config, Params{}), h.servers()
 	all := h.faultPeriods(func(f *Fault) bool { return !isClockFault(f) && !stopsMembers(f) })
 	var turns []time.Duration
-	for _, m := range h.Members {
-		if m.Server {
-			servers++
-		}
-	}
 	for i := range h.Faults {
 		if f := &h.Faults[i]; stopsMembers(f) {
 			turns = append(turns, f.From, f.until(h))

@@ -246,10 +246,23 @@ func (h *History) decisionsRequiredUntil(held spans) time.Duration {
 	until := h.requiredUntil()
 	for _, s := range slices.Backward(held) {
 		if s.to > until {
-			until = min(until, h.decidedUntil(s.from)-inProgressMargin(h.Config))
+			until = min(until, h.decidedUntil(s.from)-h.lagIn(s)-inProgressMargin(h.Config))
 		}
 	}
 	return until
+}
+
+// lagIn returns how far the cluster's time was behind in a period or shortly before it, going by the log's stamps.
+func (h *History) lagIn(s span) (lag time.Duration) {
+	for _, p := range slices.Backward(h.ledger().commits) {
+		if p.at > s.to || p.stamp == 0 {
+			continue
+		}
+		if lag = max(lag, p.at-h.wall(p.stamp)); p.at < s.from-clockRecovery {
+			break
+		}
+	}
+	return lag
 }
 
 // decidedUntil returns the time up to which due times were decided, if decisions stop at the given time. A

@@ -95,7 +95,8 @@ func (w *timekeeping) checkWarned(v *version) {
 			if w.editedBetween(v, v.point, then) || w.unknowable.touch(v.at, then.at) ||
 				slices.ContainsFunc(v.job.warnings, func(e warning) bool { return e.by == by && e.before(then) }) ||
 				slices.ContainsFunc(v.job.executions, func(x *execution) bool {
-					return x.date == date && x.outcome == orrery.OutcomeSucceeded && x.closed.before(then)
+					kept := x.closed.before(v.point) && w.finishAfter(v, x.closed.stamp) == by // an edit does not reopen a promise
+					return (x.date == date || kept) && x.outcome == orrery.OutcomeSucceeded && x.closed.before(then)
 				}) {
 				break
 			}

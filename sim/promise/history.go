@@ -195,6 +195,11 @@ type Fault struct {
 	To      time.Duration // < 0: it never ended, because of a heal core
 }
 
+// Restarts reports whether the fault ends the agents of its members, which may start again.
+func (f Fault) Restarts() bool {
+	return slices.Contains([]string{"crash", "power-loss", "tear", "leave", "out-of-memory", "upgrade", "rolling-restart", "rekey"}, f.Verb)
+}
+
 // Clock is the error of a machine's clocks from a given time on. At virtual time t, the wall
 // clock shows Start + t + Offset + (t − At)·PPM/10⁶. The boot-time clock has the same PPM
 // and no offset.

@@ -161,6 +161,11 @@ func (w stallCheck) check(x *execution, a *attempt) {
 	if next.happened() && next.at <= late || late >= w.requiredUntil() || x.version.def.Uses != nil || !w.tied(x) && !w.free(x, late-within, late) {
 		return
 	}
+	if w.tied(x) && slices.ContainsFunc(x.attempts, func(b *attempt) bool {
+		return b.outcome != orrery.OutcomeSucceeded && w.pausedBetween(w.member(b.member).coveredBy, over.at, late) != nil
+	}) {
+		return // a part waits for the end of its member's pause
+	}
 	w.violation(late, "execution %d of %s had no attempt in progress from %s on, when attempt %v had %s; by %s it had neither retried nor ended",
 		x.id, x.job.name, moment(over.at), a.id, outcomeText(a.outcome), moment(late))
 }
