@@ -160,6 +160,9 @@ func (d *Dispatcher) Receive(msg any) {
 			d.unplacedPage(m)
 		} else {
 			d.readyRead(m)
+			if d.ready.backlogged {
+				d.proposeFinish(len(d.assigns) > 0)
+			}
 		}
 	case SecretsRead:
 		d.secretsRead(m)
@@ -354,7 +357,9 @@ func (d *Dispatcher) flush() {
 	d.readWanted()
 	d.proposeAssigns()
 	d.proposeLosses()
-	d.proposeFinish(false)
+	if !d.ready.backlogged || d.ready.ref == 0 { // otherwise they travel with what the sweep assigns
+		d.proposeFinish(false)
+	}
 }
 
 // proposalHandler handles the outcome of a proposal. It is data, not a function, so that a Dispatcher
@@ -365,14 +370,13 @@ type proposalHandler interface {
 
 // propose submits a command, and calls then with the outcome.
 func (d *Dispatcher) propose(command *orrerypb.Command, then proposalHandler) {
-	command.Revision = d.catalog.Revision()
-	d.proposeAt(d.clock.now(), command, then)
+	d.submit(Propose{Command: d.stamp(command)}, then)
 }
 
-// proposeAt submits a command that was computed at a given time, which becomes its stamp.
-func (d *Dispatcher) proposeAt(at time.Time, command *orrerypb.Command, then proposalHandler) {
-	command.AtNs = wire.Nanos(at)
-	d.submit(Propose{Command: command}, then)
+// stamp adds to a command when it was computed, and from which catalog.
+func (d *Dispatcher) stamp(command *orrerypb.Command) *orrerypb.Command {
+	command.AtNs, command.Revision = wire.Nanos(d.clock.now()), d.catalog.Revision()
+	return command
 }
 
 func (d *Dispatcher) submit(m Propose, then proposalHandler) {

@@ -295,7 +295,7 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 	}
 	if names := a.record.GetSecrets(); len(names) > 0 {
 		d.env.Send(Address{Actor: StoreName}, ReadSecrets{
-			ReplyTo: DispatcherName, Ref: uint64(a.fence), Names: names, Admin: a.record.GetAdmin(), Scope: a.record.GetJob().GetMetadata()[orrery.ScopeKey],
+			ReplyTo: DispatcherName, Ref: uint64(a.fence), Names: names, Admin: a.record.GetAdmin(), Scope: a.job.Scope(),
 		})
 		return
 	}
@@ -557,10 +557,10 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 }
 
 // proposeFinish proposes the results, one Finish at a time: those that arrive until finishEvery
-// has passed share the next one. withFire says that a Fire follows at once, in the same entry.
-func (d *Dispatcher) proposeFinish(withFire bool) {
+// has passed share the next one. more says that a Fire or an Assign follows at once, in the same entry.
+func (d *Dispatcher) proposeFinish(more bool) {
 	f := &d.finishes
-	if f.busy || len(f.queue) == 0 || f.rest != nil && !withFire && !d.ready.backlogged {
+	if f.busy || len(f.queue) == 0 || f.rest != nil && !more && !d.ready.backlogged {
 		return
 	}
 	if f.rest != nil {
@@ -574,7 +574,7 @@ func (d *Dispatcher) proposeFinish(withFire bool) {
 	for _, one := range batch {
 		command.Items = append(command.Items, one.item)
 	}
-	d.submit(Propose{Command: &orrerypb.Command{AtNs: wire.Nanos(d.clock.now()), Revision: d.catalog.Revision(), Body: &orrerypb.Command_Finish{Finish: command}}, More: withFire}, finishProposed{batch})
+	d.submit(Propose{Command: d.stamp(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: command}}), More: more}, finishProposed{batch})
 }
 
 type finishProposed struct{ batch []finish }

@@ -303,6 +303,26 @@ func TestAWaitingResultTravelsWithTheNextFire(t *testing.T) {
 	}
 }
 
+func TestAResultTravelsWithTheNextAssign(t *testing.T) {
+	k := working(t, orrery.Job{}, "m1")
+	k.d.members["m1"].capacity = 2 * processCost
+	for range 4 {
+		k.trigger()
+	}
+	k.held = true
+	for _, r := range k.runs("m1") {
+		k.give(&orrerypb.AttemptDone{Member: "m1", Incarnation: k.incarnationOf("m1"), Attempt: r.GetAttempt(), Result: &orrerypb.Result{}})
+	}
+	k.settle()
+	first := k.waiting[0]
+	k.waiting = nil
+	k.commit(first, FateApplied)
+	k.settle()
+	if len(k.waiting) != 2 || k.waiting[0].Command.GetFinish() == nil || !k.waiting[0].More || k.waiting[1].Command.GetAssign() == nil {
+		t.Errorf("got %v, want the second result, and in its entry the attempt for the first one's slot", k.waiting)
+	}
+}
+
 func TestACancelIsRepeatedUntilTheAttemptEnds(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	id := k.trigger()

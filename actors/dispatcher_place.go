@@ -201,7 +201,7 @@ func (d *Dispatcher) fireDue(m FireDue) {
 		command.Items = append(command.Items, item)
 	}
 	d.proposeFinish(true)
-	d.proposeAt(m.At, &orrerypb.Command{Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: command}}, fireProposed{m.Ref, places})
+	d.submit(Propose{Command: &orrerypb.Command{AtNs: wire.Nanos(m.At), Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: command}}}, fireProposed{m.Ref, places})
 }
 
 type fireProposed struct {
