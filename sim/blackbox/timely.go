@@ -106,6 +106,9 @@ type work struct {
 // expect judges whether some work started in time.
 func (j *judge) expect(job *job, w work) {
 	if job.Everywhere && w.scheduled && (!j.reachable[w.on[0]].after(settle).touch(w.at, w.at) || j.off[w.on[0]].touch(w.at-spare, w.at+spare)) {
+		if j.absence(w.on, w.at, w.at) > 0 {
+			j.doubt(job, w.at)
+		}
 		return // it runs on the members that are there
 	}
 	if job.Everywhere && w.scheduled && j.lossy.touch(w.at-fresh, w.at) && job.leftOutOnce(w.on[0], w.at) {
@@ -143,7 +146,7 @@ func (j *judge) expect(job *job, w work) {
 	}
 	away := j.absence(w.on, since, late)
 	if away > 0 {
-		job.doubtful = j.works.clock(w.at, j.limit+j.lostAfter()+settle)
+		j.doubt(job, w.at)
 	}
 	if j.switchedOff(w.on, since, late) {
 		return // it may have started there
@@ -180,6 +183,11 @@ func (j *judge) expect(job *job, w work) {
 		j.judged++
 		j.breach(late, "%s: %s had not started by %s, though a majority of the servers was connected and a member had room", job.name, w.what, promise.Moment(late))
 	}
+}
+
+// doubt records that an execution may have gone to a member that was no longer reachable, and stays open until that is lost.
+func (j *judge) doubt(job *job, at time.Duration) {
+	job.doubtful = j.works.clock(at, j.limit+j.lostAfter()+settle)
 }
 
 // excludeFormer keeps a job with parameters from each member until that is upgraded.

@@ -266,8 +266,13 @@ func (h *History) lagIn(s span) (lag time.Duration) {
 }
 
 // decidedUntil returns the time up to which due times were decided, if decisions stop at the given time. A
-// leader that had just been elected has not caught up yet.
+// leader that had just been elected, or frozen, has not caught up yet.
 func (h *History) decidedUntil(at time.Duration) time.Duration {
+	for _, f := range slices.Backward(h.Faults) {
+		if f.Verb == "pause" && f.From < at && at <= f.until(h)+inProgressMargin(h.Config) {
+			at = f.From
+		}
+	}
 	for _, l := range slices.Backward(h.Leaders) {
 		if l.From <= at && l.To >= 0 && l.To < at {
 			return l.To

@@ -175,6 +175,7 @@ type execution struct {
 	freed         point             // when they had ended as required
 	released      point             // when its turn in a backfill last came
 	permitted     point             // when overlap allowed it to start
+	ready         point             // when it last began to wait for its first members
 	policy        *version          // current then
 	closed        point
 	cancelled     point // when further attempts were ruled out

@@ -196,7 +196,10 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventLate:
 		r.warned(r.job(e), e)
 	case store.EventExecutionReady:
-		r.permit(r.execution(e))
+		x := r.execution(e)
+		if r.permit(x); !x.assigned {
+			x.ready = r.point
+		}
 	case store.EventExecutionClosed, store.EventSkipped:
 		r.closed(e)
 	case store.EventMissed:

@@ -80,10 +80,13 @@ func inTurn(t *checker) {
 			continue
 		}
 		t.checks++
-		served := t.orEnd(x.firstAssigned(), x.cancelled, x.closed)
+		since, served := later(later(x.permitted, x.released), x.ready), t.orEnd(x.firstAssigned(), x.cancelled, x.closed)
+		if x.missed.at > since.at { // it waits behind other catch-up runs
+			served = t.orEnd(served, x.missed)
+		}
 		for _, y := range l.executions {
 			begun := y.firstAssigned()
-			if begun.happened() && later(x.permitted, x.released).at+notice < begun.wrote && begun.at+notice < served.at && y.version != nil && !y.pinned && x.ahead(y) &&
+			if begun.happened() && since.at+notice < begun.wrote && begun.at+notice < served.at && y.version != nil && !y.pinned && x.ahead(y) &&
 				(y.version == x.version && y.source().GetMember() == "" || !w.excused.touch(begun.wrote, begun.at) && t.competes(x, y, begun)) {
 				t.violation(begun.at, "execution %d of %s got resources at %s, although execution %d of %s came first and had waited since %s",
 					y.id, y.job.name, moment(begun.at), x.id, x.job.name, moment(x.permitted.at))
