@@ -54,7 +54,7 @@ func openFile(dir string, logger hclog.Logger) (file logFile, err error) {
 	}
 	w, err := wal.Open(dir,
 		wal.WithLogger(logger), wal.WithSegmentSize(segmentBytes),
-		wal.WithSegmentFiler(filer{segment.NewFiler(dir, fileSystem()), r}))
+		wal.WithSegmentFiler(filer{segment.NewFiler(dir, segmentFS{fs.New()}), r}))
 	if err != nil {
 		return nil, err
 	}

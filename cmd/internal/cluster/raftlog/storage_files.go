@@ -10,14 +10,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/durable"
 )
 
-// fileSystem gives raft-wal access to its files, as elsewhere, but a sync only blocks the calling
-// goroutine.
-func fileSystem() types.VFS { return asyncFS{fs.New()} }
-
-type asyncFS struct{ *fs.FS }
+// segmentFS is raft-wal's file system, with the syncs of package durable. They are cheaper, and in the
+// sandbox they block only the calling goroutine.
+type segmentFS struct{ *fs.FS }
 
 // Create implements [types.VFS].
-func (p asyncFS) Create(dir, name string, size uint64) (types.WritableFile, error) {
+func (p segmentFS) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	f, err := p.FS.Create(dir, name, size)
 	if err != nil {
 		return nil, err
@@ -26,7 +24,7 @@ func (p asyncFS) Create(dir, name string, size uint64) (types.WritableFile, erro
 }
 
 // OpenWriter implements [types.VFS].
-func (p asyncFS) OpenWriter(dir, name string) (types.WritableFile, error) {
+func (p segmentFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	f, err := p.FS.OpenWriter(dir, name)
 	if err != nil {
 		return nil, err
@@ -35,7 +33,7 @@ func (p asyncFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 }
 
 // Delete implements [types.VFS].
-func (asyncFS) Delete(dir, name string) error {
+func (segmentFS) Delete(dir, name string) error {
 	if err := os.Remove(filepath.Join(dir, name)); err != nil {
 		return err
 	}
@@ -51,7 +49,7 @@ type segmentFile struct {
 // Sync implements [types.WritableFile]. As with raft-wal's own files, the first sync of a new
 // file also makes its name durable, once, after its content.
 func (f *segmentFile) Sync() error {
-	if err := durable.Sync(f.File); err != nil {
+	if err := durable.SyncData(f.File); err != nil {
 		return err
 	}
 	dir := f.unsyncedDir
