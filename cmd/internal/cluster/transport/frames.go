@@ -44,11 +44,19 @@ const (
 	keepaliveTimeout = 5 * time.Second
 )
 
+// The windows are how many bytes a member may send ahead. They are fixed, or gRPC would answer frames with
+// pings to measure the link, which triples the packets.
+const (
+	streamWindow = 256 << 10 // what a heartbeat may queue behind; gRPC widens it for a larger frame
+	connWindow   = 4 << 20   // the largest frame needs one round trip
+)
+
 func (t *Transport) frameServer() *grpc.Server {
 	s := grpc.NewServer(
 		grpc.Creds(connCredentials{}),
 		grpc.ForceServerCodecV2(rawCodec{}),
 		grpc.MaxRecvMsgSize(wire.MaxMessage),
+		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
 		grpc.MaxConcurrentStreams(4), // a member uses one
 		grpc.MaxHeaderListSize(8<<10),
 		grpc.ConnectionTimeout(handshakeTimeout),
