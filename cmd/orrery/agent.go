@@ -36,7 +36,7 @@ func agentCommand() *cobra.Command {
 		load := func() (config.Config, []string, error) {
 			return config.Load(config.Source{Flags: cmd.Flags(), Environ: environ})
 		}
-		paceCollector()
+		tuneRuntime()
 		return runAgent(cmd.Context(), load, cmd.ErrOrStderr())
 	}
 	return cmd

@@ -37,7 +37,7 @@ func superviseCommand() *cobra.Command {
 		Args:   checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.Release = release()
-			paceCollector()
+			tuneRuntime()
 			return supervisor.Run(cmd.Context(), o)
 		},
 	}

@@ -52,6 +52,7 @@ func TestMain(m *testing.M) {
 			refuseClone3(unix.ENOSYS)
 			fallthrough
 		case "supervise":
+			host.RelaxTimers()
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // as the program does
 			defer stop()
 			go func() { awaitEndOfTests(); stop() }()

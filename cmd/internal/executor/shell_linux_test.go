@@ -373,6 +373,14 @@ func TestEnvironmentOfCron(t *testing.T) {
 	}
 }
 
+// The supervisor's timers are relaxed, and those of its jobs are not.
+func TestJobsHaveExactTimers(t *testing.T) {
+	r := newMember(t).run(shellOf(1, map[string]string{"command": "cat /proc/self/timerslack_ns"}))
+	if got := string(r.Output); got != "50000\n" {
+		t.Errorf("its timer slack is %q ns", got)
+	}
+}
+
 // Another user gets their own home and name, an output that they can open by name, and a working
 // directory that they may enter.
 func TestAnotherUser(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/host"
 )
 
 // reaper starts processes and waits for them, and for their orphans if the supervisor adopts
@@ -91,6 +92,7 @@ func startReaper(ctx context.Context, system platform.System) (*reaper, error) {
 // the starting thread ends. prepare sets what child processes inherit from it.
 func starter(starts <-chan *startRequest, prepare func()) {
 	runtime.LockOSThread()
+	host.ResetTimers()
 	prepare()
 	for s := range starts {
 		var err error

@@ -6,7 +6,15 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/host"
 )
+
+// tuneRuntime prepares this process to be an agent or a supervisor.
+func tuneRuntime() {
+	host.RelaxTimers()
+	paceCollector()
+}
 
 // Go collects garbage whenever the heap has doubled. A busy process with a small state does that many times a second, and
 // marks the same state each time. It gets more room while that lasts; an idle one needs no more memory.
