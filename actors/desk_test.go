@@ -153,7 +153,7 @@ func (k *desk) apply(c *orrerypb.Command) *orrerypb.Answer {
 		}
 	}
 	concerned := slices.DeleteFunc(events, func(e *orrerypb.Event) bool {
-		return !slices.Contains(interests[e.GetKind()], DispatcherName)
+		return !slices.Contains(interested(e), DispatcherName)
 	})
 	if len(concerned) > 0 {
 		k.give(Happened{Index: k.state.Index(), Events: concerned})

@@ -85,6 +85,16 @@ func TestALockIsServedByPriorityAndAge(t *testing.T) {
 	k.wantRunning(second, other)
 }
 
+func TestSkippedRunsLeaveTheLine(t *testing.T) {
+	k := yard(t, amounts{"db": 1}, "m1")
+	holder := k.use(amounts{"db": 1})
+	k.put(orrery.Job{Uses: amounts{"db": 1}, StartDeadline: time.Minute})
+	skipped, next := k.trigger(), k.trigger()
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(skipped), Reason: string(orrery.ReasonStartDeadline)}}})
+	k.end(holder, true)
+	k.wantRunning(next)
+}
+
 func TestSmallRunsDoNotStarveALargeOne(t *testing.T) {
 	for name, test := range map[string]struct{ small, large amounts }{
 		"of the cluster": {amounts{"db": 1}, amounts{"db": 2}},

@@ -203,7 +203,7 @@ func (s *Store) publish(index uint64, events []*orrerypb.Event) {
 	for _, name := range s.active {
 		var concerned []*orrerypb.Event
 		for _, e := range events {
-			if slices.Contains(interests[e.GetKind()], name) {
+			if slices.Contains(interested(e), name) {
 				concerned = append(concerned, e)
 			}
 		}
@@ -293,6 +293,15 @@ var leaderActors = []string{
 }
 
 const numUntimed = 2
+
+// interested returns the leader's actors that need an event. Skips are frequent, and only concern the Dispatcher
+// if the execution may have waited in one of its lines.
+func interested(e *orrerypb.Event) []string {
+	if e.GetKind() == store.EventSkipped && e.GetLined() {
+		return []string{DispatcherName}
+	}
+	return interests[e.GetKind()]
+}
 
 // interests lists the leader's actors that need each kind of event. Kinds that are not listed
 // result from their own actions.

@@ -152,7 +152,7 @@ func (w *storeWorld) checkHappened(m moment, sent []sentMessage) (reported int) 
 	for _, name := range leaderActors {
 		var want, got []*orrerypb.Event
 		for _, e := range m.events {
-			if w.leading != 0 && slices.Contains(interests[e.GetKind()], name) {
+			if w.leading != 0 && slices.Contains(interested(e), name) {
 				want = append(want, e)
 			}
 		}

@@ -319,7 +319,7 @@ const (
 	EventExecutionCreated = "execution_created" // execution, due, date, parent, root
 	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank, lined
 	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
-	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause
+	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause, lined
 	EventCancelling       = "cancelling"        // no further attempts: reason
 	EventMissed           = "missed"            // it did not start in time, and still may: reason, due, skipped_to
 	EventWatched          = "watched"           // it started, and is reported if it takes longer than for_ns
@@ -405,6 +405,7 @@ func (c *transaction) emitClosed(x *execution) {
 	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Date: x.Date, Root: x.Root}
 	if x.Outcome == uint32(orrery.OutcomeSkipped) {
 		e.Kind, e.SkippedToNs, e.Parent, e.Name = EventSkipped, x.SkippedToNs, x.Blocker, x.Pause
+		e.Lined = x.def != nil && len(x.def.Job.Uses) > 0
 	}
 	c.emitExecution(x, e)
 }

@@ -9314,7 +9314,7 @@ type Event struct {
 	Rank          uint32                 `protobuf:"varint,23,opt,name=rank,proto3" json:"rank,omitempty"`         // execution_ready
 	Nth           uint32                 `protobuf:"varint,24,opt,name=nth,proto3" json:"nth,omitempty"`           // among the events of its entry, from 0
 	Name          string                 `protobuf:"bytes,25,opt,name=name,proto3" json:"name,omitempty"`          // version 6: of the named definition, or the key of the booking
-	Lined         bool                   `protobuf:"varint,26,opt,name=lined,proto3" json:"lined,omitempty"`       // execution_ready: it uses resources
+	Lined         bool                   `protobuf:"varint,26,opt,name=lined,proto3" json:"lined,omitempty"`       // execution_ready, skipped: it uses resources
 	Date          int32                  `protobuf:"varint,30,opt,name=date,proto3" json:"date,omitempty"`         // version 6: of the execution or promise
 	Backfill      uint64                 `protobuf:"varint,31,opt,name=backfill,proto3" json:"backfill,omitempty"` // version 6
 	Repairs       uint64                 `protobuf:"varint,37,opt,name=repairs,proto3" json:"repairs,omitempty"`   // execution_created
