@@ -106,9 +106,7 @@ type work struct {
 // expect judges whether some work started in time.
 func (j *judge) expect(job *job, w work) {
 	if job.Everywhere && w.scheduled && (!j.reachable[w.on[0]].after(settle).touch(w.at, w.at) || j.off[w.on[0]].touch(w.at-spare, w.at+spare)) {
-		if j.absence(w.on, w.at, w.at) > 0 {
-			j.doubt(job, w.at)
-		}
+		j.doubt(job, w.at, j.absence(w.on, w.at, w.at))
 		return // it runs on the members that are there
 	}
 	if job.Everywhere && w.scheduled && j.lossy.touch(w.at-fresh, w.at) && job.leftOutOnce(w.on[0], w.at) {
@@ -145,9 +143,7 @@ func (j *judge) expect(job *job, w work) {
 		late = open.clock(w.at, j.limit)
 	}
 	away := j.absence(w.on, since, late)
-	if away > 0 {
-		j.doubt(job, w.at)
-	}
+	j.doubt(job, w.at, away)
 	if j.switchedOff(w.on, since, late) {
 		return // it may have started there
 	}
@@ -185,9 +181,16 @@ func (j *judge) expect(job *job, w work) {
 	}
 }
 
-// doubt records that an execution may have gone to a member that was no longer reachable, and stays open until that is lost.
-func (j *judge) doubt(job *job, at time.Duration) {
-	job.doubtful = j.works.clock(at, j.limit+j.lostAfter()+settle)
+// doubt records that an execution may have gone to a member that was away for a while. It stays open until that member
+// is lost or, if the job waits for it, back.
+func (j *judge) doubt(job *job, at, away time.Duration) {
+	switch {
+	case away == 0:
+	case job.OnLost == scenario.LostWaits:
+		job.doubtful = j.works.clock(min(at+away, j.history.End), j.limit+settle)
+	default:
+		job.doubtful = j.works.clock(at, j.limit+j.lostAfter()+settle)
+	}
 }
 
 // excludeFormer keeps a job with parameters from each member until that is upgraded.

@@ -355,6 +355,12 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 	}
 	grace := 5 * h.Config.HeartbeatEvery
 	processes := h.processesAt(s.At, grace)
+	slots := func(job string) int {
+		if def, _ := replica.InForce(job); def != nil {
+			return int(def.Job.Uses[orrery.ResourceSlots])
+		}
+		return 0
+	}
 	for after, more := orrery.ExecutionID(0), true; more; {
 		batch := replica.Assigned(after, page)
 		for _, e := range batch {
@@ -368,7 +374,7 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 				case overdue:
 					s.Unreported++
 				case absent:
-					if old && !h.full(slot.GetMember(), s.At) && !h.inPause(replica, slot.GetMember(), wall) {
+					if old && !h.full(slot.GetMember(), s.At, slots) && !h.inPause(replica, slot.GetMember(), wall) {
 						s.Orphans++
 					}
 				}
@@ -401,8 +407,8 @@ func (h *History) Upgraded(member string) (since time.Duration) {
 }
 
 // full reports whether all slots of a member were taken by processes at a time, or just before. Jobs that run on
-// every member wait there for a slot.
-func (h *History) full(member string, at time.Duration) bool {
+// every member wait there for a slot. slots returns how many a job asks for, or 0.
+func (h *History) full(member string, at time.Duration, slots func(job string) int) bool {
 	i := slices.IndexFunc(h.Members, func(m Member) bool { return m.Name == member })
 	if i < 0 || h.Members[i].Slots == 0 {
 		return false
@@ -410,7 +416,7 @@ func (h *History) full(member string, at time.Duration) bool {
 	taken := 0
 	for _, p := range h.Processes {
 		if p.Member == member && p.Started <= at && (p.Ended < 0 || p.Ended > at-time.Second) {
-			taken++
+			taken += max(1, slots(p.Job))
 		}
 	}
 	return taken >= h.Members[i].Slots

@@ -183,8 +183,14 @@ func (s spans) calm(from, length time.Duration) time.Duration {
 // next reports whether another attempt was in progress when one ended. Waiting for a slot on its member counts,
 // even if the attempt is withdrawn later.
 func (w stallCheck) next(x *execution, over point) bool {
+	slots := func(job string) int {
+		if v := w.ledger().named(job, over); v != nil {
+			return int(v.def.Uses[orrery.ResourceSlots])
+		}
+		return 0
+	}
 	waits := func(b *attempt) bool {
-		return b.assigned.seq <= over.seq && over.seq < b.withdrawn.seq && w.full(b.member, over.at)
+		return b.assigned.seq <= over.seq && over.seq < b.withdrawn.seq && w.full(b.member, over.at, slots)
 	}
 	return slices.ContainsFunc(x.withdrawn, waits) || slices.ContainsFunc(x.attempts, func(b *attempt) bool {
 		return b.assigned.seq <= over.seq && !(b.over().happened() && b.over().seq <= over.seq)
