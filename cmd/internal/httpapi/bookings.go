@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -65,8 +66,9 @@ type bookParams struct {
 }
 
 func (a *API) book(c *call, q bookParams) error {
-	view, err := c.latestJob(c.r.PathValue("job"))
-	if err != nil {
+	name := c.r.PathValue("job")
+	view, err := c.latestJob(name)
+	if err != nil && !c.mayBeRetry(err) {
 		return err
 	}
 	k, err := a.catalogFrom(c.r.Context(), a.recentStatus)
@@ -82,8 +84,10 @@ func (a *API) book(c *call, q bookParams) error {
 	if q.At != "" && (at.Year() < 1971 || at.Year() >= 2200) {
 		return orrery.Invalidf("at %q: expected a time such as 2027-03-03T09:00, or a duration such as 2h", q.At)
 	}
-	book := &orrerypb.BookRequest{Name: job.Name, Uid: view.GetState().GetUid(), Key: cmp.Or(q.Key, rand.Text()), AtNs: wire.Nanos(at)}
-	if book.Values, err = c.sealBody(job.Params); err != nil {
+	book := &orrerypb.BookRequest{Name: name, Uid: view.GetState().GetUid(), Key: cmp.Or(q.Key, rand.Text()), AtNs: wire.Nanos(at)}
+	if view == nil {
+		book.Uid = math.MaxUint64 // of no job: only the answer to an earlier try is wanted
+	} else if book.Values, err = c.sealBody(job.Params); err != nil {
 		return err
 	}
 	answer, err := c.write("", &orrerypb.Request{Body: &orrerypb.Request_Book{Book: book}})
@@ -92,7 +96,9 @@ func (a *API) book(c *call, q bookParams) error {
 	}
 	c.setResultHeaders(answer)
 	booking, err := c.booking(answer.GetKey()) // a retry has made another random key
-	if err != nil {
+	if orrery.CodeOf(err) == orrery.NotFound { // it was cancelled since, or its job deleted
+		booking = fromBooking(name, &orrerypb.Booking{Key: answer.GetKey(), AtNs: book.AtNs, Values: book.Values, Execution: answer.GetExecution()})
+	} else if err != nil {
 		return orrery.Errorf(orrery.Unknown, "booking %q was made, but could not be read afterwards: %v", answer.GetKey(), err)
 	}
 	return c.json(http.StatusOK, booking)

@@ -34,7 +34,7 @@ func (a *API) writeJob(c *call, q writeJobParams) error {
 	}
 	job, tally, source, err := c.jobOfBody(k)
 	if err != nil {
-		return err
+		return c.refuseUnlessWritten(job, err)
 	}
 	cond, err := c.condition(job.Name)
 	if err != nil {
@@ -62,9 +62,26 @@ func (a *API) writeJob(c *call, q writeJobParams) error {
 			return err
 		}
 	}
+	return c.showCreated(done, put.Job)
+}
+
+func (c *call) showCreated(done *orrerypb.Response, job *orrerypb.Job) error {
 	c.setResultHeaders(done.GetAnswer())
-	c.w.Header().Set("Location", "/v1/jobs/"+url.PathEscape(job.Name))
-	return c.showWritten(http.StatusCreated, done, put.Job)
+	c.w.Header().Set("Location", "/v1/jobs/"+url.PathEscape(job.GetName()))
+	return c.showWritten(http.StatusCreated, done, job)
+}
+
+// refuseUnlessWritten returns the error of an invalid job, unless an earlier try with the same idempotency key has written
+// it: its calendars may have been deleted since. To find out, it writes an empty job, which the leader never accepts.
+func (c *call) refuseUnlessWritten(job orrery.Job, invalid error) error {
+	if c.params.Key == "" || job.Days.IsZero() {
+		return invalid
+	}
+	done, err := c.submit("", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: job.Name}}}})
+	if err != nil {
+		return invalid
+	}
+	return c.showCreated(done, wire.FromJob(job))
 }
 
 // importedTally returns the counters that a job imported from Dkron keeps, or nil. A job with a version comes from

@@ -1,6 +1,7 @@
 package apimodel
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -119,7 +120,7 @@ var plain = strings.NewReplacer(`"success_count"`, `"SuccessCount"`, `"error_cou
 // calls counts all calls made.
 var calls int
 
-// compare runs the steps in order. A panic in the product counts as a failure.
+// compare runs the steps in order, and then repeats every write. A panic in the product counts as a failure.
 func compare(all []step, knobs ...string) (r *run, err error) {
 	r = newRun(knobs...)
 	defer func() {
@@ -140,7 +141,15 @@ func compare(all []step, knobs ...string) (r *run, err error) {
 			return r, err
 		}
 	}
-	return r, r.world.state.CheckInvariants()
+	for nth := 0; nth < len(r.made) && !r.model.unsure; nth++ {
+		if err := r.again(nth); err != nil {
+			return r, err
+		}
+	}
+	if !r.model.unsure {
+		err = r.check()
+	}
+	return r, cmp.Or(err, r.world.state.CheckInvariants())
 }
 
 // shrink removes the steps that a failure does not need.

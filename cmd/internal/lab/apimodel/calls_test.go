@@ -98,7 +98,7 @@ type written struct {
 	method, path, body, key string
 	status                  int
 	version, execution      string
-	noCalendar              bool // the API rejected it without asking the state
+	noCalendar              bool // it was rejected, and is checked again against the calendars
 }
 
 func newRun(knobs ...string) *run {
@@ -118,7 +118,7 @@ func (r *run) write(method, path, body string, want int) (*httptest.ResponseReco
 	key := strconv.Itoa(len(r.made))
 	answer := r.ask(method, path, body, key)
 	r.made = append(r.made, written{method, path, body, key, answer.Code, answer.Header().Get("X-Orrery-Version"), answer.Header().Get("X-Orrery-Execution"),
-		strings.Contains(body, `"days"`) && (answer.Code == 400 || strings.Contains(answer.Body.String(), "fail create"))})
+		strings.Contains(body, `"days"`) && (answer.Code/100 == 4 || strings.Contains(answer.Body.String(), "fail create"))})
 	r.pass(time.Second)
 	if answer.Code != want {
 		return answer, fmt.Errorf("answered %d %s, want %d", answer.Code, strings.TrimSpace(answer.Body.String()), want)
