@@ -60,7 +60,7 @@ var Measurements = []Measurement{
 	{"writes", "job writes per second over the API, as the number of jobs grows", true, (*Bench).writes},
 	{"executions", "executions of the http executor at several rates: lateness and leader memory", true, (*Bench).executions},
 	{"lateness", "the same, at 100 per second only", true, (*Bench).lateness},
-	{"burst", "1000 jobs due at the same time, every five seconds", false, (*Bench).burst},
+	{"burst", "1000 calls due at the same time, or as many as --rate, every five seconds, beside a bare loop", false, (*Bench).burst},
 	{"calendar", "executions of cron jobs that are due every second, without and with a calendar", false, (*Bench).calendar},
 	{"bookings", "scheduled executions, then booked ones beside many bookings that wait: lateness and leader memory", false, (*Bench).bookings},
 	{"lock", "executions without and with 1000 others that wait for one resource", false, (*Bench).lock},

@@ -41,7 +41,7 @@ func TestARealClusterIsMeasured(t *testing.T) {
 	})
 	var all sync.WaitGroup // they mostly wait
 	defer all.Wait()
-	for name, want := range map[string][]string{"shell": {"succeeded", "× bare", "in agents"}, "midnight": {"p99", "started"}} {
+	for name, want := range map[string][]string{"shell": {"succeeded", "× bare", "in agents", "entries each"}, "midnight": {"p99", "started"}, "burst": {"for"}} {
 		m := measurement(t, name)
 		all.Go(func() {
 			r, err := b.Run(ctx, m)

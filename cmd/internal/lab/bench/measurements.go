@@ -34,8 +34,27 @@ func (b *Bench) executions(ctx context.Context, r *Result) error {
 	})
 }
 
+// burst measures how late calls arrive that are due at the same instant. The same calls without a cluster come first,
+// as the limit.
 func (b *Bench) burst(ctx context.Context, r *Result) error {
-	return b.load(ctx, r, periodicLoad{jobs: 1_000, period: 5 * time.Second})
+	return b.eachRate([]int{1_000}, func(jobs int) error {
+		s, err := b.listen(ctx)
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		var lateness []time.Duration
+		for range bareBursts {
+			t := periodicLoad{jobs: jobs, period: time.Second, anchor: time.Now(), sink: s}
+			if err := t.callBare(ctx); err != nil {
+				return err
+			}
+			lateness = append(lateness, t.evaluate(t.anchor, t.anchor.Add(t.period)).lateness...)
+		}
+		slices.Sort(lateness)
+		r.add(fmt.Sprintf("%d in a bare loop", jobs), millis("p50", quantile(lateness, .5)), millis("p99", quantile(lateness, .99)))
+		return b.load(ctx, r, periodicLoad{jobs: jobs, period: 5 * time.Second})
+	})
 }
 
 // load measures one load on a new cluster.

@@ -26,7 +26,7 @@ func (b *Bench) shell(ctx context.Context, r *Result) error {
 	}
 	bare := (ownCPU() - before) / time.Duration(max(1, len(starts)))
 	r.add("bare loop", perSecond("succeeded", float64(len(starts))/time.Since(began).Seconds()), millis("CPU each", bare))
-	r.note("bare loop: fork, exec, a pipe and wait, without a cluster; CPU each: of one execution, in agents, supervisors and the command")
+	r.note("bare loop: fork, exec, a pipe and wait, without a cluster; CPU each: of one execution, in agents, supervisors and the command; entries: of the log")
 	return b.eachRate([]int{100, 200, 400, 800}, func(rate int) error {
 		return b.withCluster(ctx, func(c *cluster) error {
 			row, err := c.measureShell(ctx, rate, bare)
@@ -112,6 +112,7 @@ func (c *cluster) measureShell(ctx context.Context, rate int, bare time.Duration
 		millis("CPU each", total), {"× bare", float64(total) / float64(bare), ""},
 		millis("in agents", each(cpuAfter.own["agent"]-cpuBefore.own["agent"])),
 		millis("in supervisors", each(cpuAfter.own["supervise"]-cpuBefore.own["supervise"])),
+		{"entries each", (after.entries - before.entries) / max(1, succeeded), ""},
 		count("others", int(after.others-before.others)),
 		{"mean lateness", (after.late - before.late) * 1000 / max(1, after.started-before.started), "ms"},
 	}, cpuAfter.since(cpuBefore)...)
@@ -183,7 +184,10 @@ func (c *cluster) startDelays(ctx context.Context, jobs int, due span) (lateness
 }
 
 // attemptCounts sums the finished attempts of all members, and their lateness.
-type attemptCounts struct{ succeeded, others, started, late float64 }
+type attemptCounts struct {
+	succeeded, others, started, late float64
+	entries                          float64 // of the log
+}
 
 func (c *cluster) attemptCounts(ctx context.Context) (e attemptCounts, err error) {
 	for _, m := range c.live.Members() {
@@ -199,6 +203,7 @@ func (c *cluster) attemptCounts(ctx context.Context) (e attemptCounts, err error
 				e.others += n
 			}
 		}
+		e.entries = max(e.entries, metrics["orrery_state_index"])
 		e.started += metrics["orrery_lateness_seconds_count"]
 		e.late += metrics["orrery_lateness_seconds_sum"]
 	}

@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,6 +153,27 @@ func (t periodicLoad) job(i int) job {
 		j["days"] = map[string]any{"except": t.except}
 	}
 	return j
+}
+
+// callBare makes the calls for the anchor itself, all at once and on new connections.
+func (t periodicLoad) callBare(ctx context.Context) error {
+	transport := &http.Transport{MaxIdleConnsPerHost: t.jobs}
+	defer transport.CloseIdleConnections()
+	errs := make([]error, t.jobs)
+	var all sync.WaitGroup
+	for i := range t.jobs {
+		all.Go(func() {
+			request, _ := http.NewRequestWithContext(ctx, "GET", t.sink.url, nil) // the URL is our own
+			request.Header.Set("X-Orrery-Job", jobName(i))
+			request.Header.Set("X-Orrery-Due", t.anchor.Format(time.RFC3339Nano))
+			var response *http.Response
+			if response, errs[i] = transport.RoundTrip(request); errs[i] == nil {
+				response.Body.Close()
+			}
+		})
+	}
+	all.Wait()
+	return cmp.Or(errs...)
 }
 
 // dues yields the due times in [from, to).
