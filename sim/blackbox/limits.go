@@ -158,7 +158,9 @@ func (j *judge) moved(job *job, p *promise.Process) bool {
 			return o.Member != p.Member && !j.divided && there && j.absence([]string{o.Member}, o.Started, p.Started) == 0
 		}
 		alone := len(job.on) < 2 || job.Everywhere || job.places() > 1 || j.absence(job.on, o.Started, p.Started) > 0 ||
-			slices.ContainsFunc(job.on, func(m string) bool { return j.off[m].touch(o.Started, p.Started) })
+			slices.ContainsFunc(job.on, func(m string) bool {
+				return j.off[m].touch(o.Started, p.Started) || j.former && job.lackingOn[m].touch(o.Started, p.Started)
+			})
 		return job.RetryOn == scenario.RetryOnDifferent && o.Member == p.Member && !alone
 	})
 }

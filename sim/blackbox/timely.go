@@ -236,6 +236,9 @@ func (j *judge) reported(p *promise.Process) time.Duration {
 		return forever
 	}
 	silent := j.works
+	if j.named(p.Job).OnLost == scenario.LostWaits {
+		silent = nil
+	}
 	if len(p.Result.Output) > 0 { // its result may be too large for a link that its heartbeats pass
 		silent = silent.without(j.narrowed[p.Member])
 	}
