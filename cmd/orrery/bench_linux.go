@@ -55,7 +55,7 @@ func benchCommand() *cobra.Command {
 	f.StringVar(&o.Sink, "sink", "127.0.0.1:0", "host:port to listen on for the jobs' calls; members must reach it")
 	f.IntVar(&o.Clients, "clients", 32, "number of concurrent clients")
 	f.DurationVar(&o.Duration, "duration", time.Minute, "duration of each load")
-	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after another (default: 100,1000,2000; for shell 100,200,400,800; for calendar and lock 1000; for bookings 200)")
+	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after another (default: 100,1000,2000; for shell 100,200,400,800; for burst, calendar and lock 1000; for bookings 200)")
 	f.IntVar(&o.Kills, "kills", 20, "number of leaders to kill or stop")
 	f.IntVar(&o.Idle, "idle", 0, "number of idle jobs in the cluster during failovers")
 	f.IntSliceVar(&o.Jobs, "jobs", []int{1_000, 10_000, 100_000}, "job counts for scale")
