@@ -18,7 +18,7 @@ type model struct {
 	stopped bool              // no due time is fired
 	latest  time.Duration     // due time that was missed
 	begun   map[*job]bool     // chained jobs that were to run in this step
-	unsure  bool              // one was to run twice at the same time, so its overlap policy's effect depends on a race
+	unsure  bool              // a job was to run twice at once, which is a race, or to catch up twice: the sequence ends there
 	last    int               // execution
 	now     time.Duration
 }
@@ -244,6 +244,7 @@ func (m *model) catchUp() {
 		}
 		if j.missed > 0 {
 			j.missed = 0
+			m.unsure = m.unsure || slices.ContainsFunc(j.open("running"), func(x *execution) bool { return x.cause == "catch_up" }) // they take turns
 			m.run(j, "catch_up", nil)
 		}
 	}
