@@ -112,7 +112,7 @@ func (j *judge) expect(job *job, w work) {
 	if job.Everywhere && w.scheduled && j.lossy.touch(w.at-fresh, w.at) && job.leftOutOnce(w.on[0], w.at) {
 		return // a member that has just missed three heartbeats is not there
 	}
-	if w.scheduled && j.timeWrong(w.at-settle, w.at) {
+	if w.scheduled && j.timeWrong(w.at-settle-spare, w.at) {
 		return // by a wrong clock, it was due before
 	}
 	open := j.free(w.on, job.places(), job.lackingOn).without(job.occupied).without(job.lacking)
