@@ -73,7 +73,9 @@ func (w *timekeeping) checkWarning(j *job, report warning, earlier []warning) {
 		fault = "for the second time"
 	case v == nil || v.def.Disabled || w.finishAfter(v, report.by-1) != report.by:
 		fault = "although it does not promise that"
-	case !late(report.point) && !late(w.pointAt(report.wrote-time.Second)): // the leader judges what it has applied
+	case !late(report.point) && !late(w.pointAt(report.wrote-time.Second)) && !slices.ContainsFunc(w.ledger().commits, func(p point) bool {
+		return report.wrote-time.Second <= p.at && p.before(report.point) && late(p) // the leader judges what it has applied
+	}):
 		fault = "although it could still finish in time"
 	}
 	if fault != "" {

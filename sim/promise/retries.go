@@ -161,7 +161,7 @@ func (w stallCheck) check(x *execution, a *attempt) {
 	if next.happened() && next.at <= late || late >= w.requiredUntil() || x.version.def.Uses != nil || !w.tied(x) && !w.free(x, late-within, late) {
 		return
 	}
-	if w.tied(x) && slices.ContainsFunc(x.attempts, func(b *attempt) bool {
+	if w.tied(x) && slices.ContainsFunc(slices.Concat(x.attempts, x.withdrawn), func(b *attempt) bool {
 		return b.outcome != orrery.OutcomeSucceeded && w.pausedBetween(w.member(b.member).coveredBy, over.at, late) != nil
 	}) {
 		return // a part waits for the end of its member's pause
