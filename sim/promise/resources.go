@@ -37,7 +37,7 @@ func (t *checker) suits(m Member, v *version, p point) bool {
 }
 
 // withinCapacity checks the processes that really ran together. They never use more than a member has, nor more than
-// the cluster had when any of them was assigned. A lost attempt that may finish no longer counts.
+// the cluster had when any of their runs got it. A lost attempt that may finish no longer counts.
 func withinCapacity(t *checker) {
 	l := t.ledger()
 	if !slices.ContainsFunc(l.executions, func(x *execution) bool { return x.version != nil && len(x.version.def.Uses) > 0 }) {
@@ -59,7 +59,7 @@ func withinCapacity(t *checker) {
 			for _, o := range running {
 				b := l.assignmentOf(o)
 				if n := b.x.uses(name); n > 0 && ofCluster && !counted[b.x] {
-					used, capacity, counted[b.x] = used+n, max(capacity, l.catalogAt(b.assigned).capacities[name]), true
+					used, capacity, counted[b.x] = used+n, max(capacity, l.catalogAt(b.heldSince()).capacities[name]), true
 				} else if !ofCluster && o.Member == p.Member && !t.lostBy(o, p.Started) {
 					used += n
 				}
@@ -69,6 +69,17 @@ func withinCapacity(t *checker) {
 			}
 		}
 	}
+}
+
+// heldSince returns since when the execution of an attempt had held its resources: its parts share them.
+func (a *attempt) heldSince() point {
+	since := a.assigned
+	for _, b := range slices.Backward(a.x.attempts) {
+		if b.assigned.before(since) && !b.over().before(since) {
+			since = b.assigned
+		}
+	}
+	return since
 }
 
 // inTurn checks that no run overtakes one that waits for the same job's resources, or for the only thing that it lacks.
