@@ -196,11 +196,14 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 		d.open(m, h)
 	}
 	m.seq = h.GetSeq()
-	if h.GetSession() != 0 {
+	if h.GetSession() != 0 || h.GetGrantedNs() != 0 {
 		m.grantSeenAt = max(m.grantSeenAt, now-sinceGranted(h))
 	}
 	if d.deaf(m) {
 		d.env.Emit(ProbeMemberDeaf)
+		if h.GetGrantedNs() != 0 { // a grant without a lease lets it show when it hears again; older releases cannot
+			d.send(m, &orrerypb.HeartbeatGranted{Term: d.term, Session: m.session, Incarnation: m.incarnation, SentNs: h.GetSentNs()})
+		}
 		return
 	}
 	m.deadline = max(m.deadline, now+d.lostAfter())

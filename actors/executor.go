@@ -341,9 +341,13 @@ func (x *Executor) inventory() []*orrerypb.HeldAttempt {
 // order of arrival. A new session is confirmed immediately: until then, the leader does not know
 // that it is heard, and places nothing here.
 func (x *Executor) granted(m *orrerypb.HeartbeatGranted) {
+	x.sent = time.Duration(m.GetSentNs())
+	if m.GetLostAfterNs() == 0 { // no lease: the leader only asks whether it is heard
+		x.beat()
+		return
+	}
 	opened := !x.hasLease()
 	x.session = m.GetSession()
-	x.sent = time.Duration(m.GetSentNs())
 	x.until = x.sent + time.Duration(m.GetLostAfterNs()) - orrery.LeaseMargin
 	if every := time.Duration(m.GetHeartbeatEveryNs()); every > 0 {
 		x.every = every
