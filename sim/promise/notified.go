@@ -72,7 +72,7 @@ func (n deliveries) order(x *execution) {
 		if owed.kind == store.NotificationMissed {
 			continue // it precedes the execution
 		}
-		if former, some := last[owed.own]; some {
+		if former, some := last[owed.own]; some && former != next { // one that is placed again may be slow again
 			n.former[next], n.followed[former] = former, owed.since
 		}
 		last[owed.own] = next
