@@ -16,6 +16,7 @@ type cluster struct {
 	lossy     spans            // the network loses frames
 	reachable map[string]spans // by member: it works, and reaches every possible leader
 	narrowed  map[string]spans // by member: only its small frames do, such as heartbeats
+	limping   map[string]spans // by member: it is slow or its disk is bad, and it may still be given work
 	full      map[string]spans // by member: processes take all its slots
 	available map[string]spans // by member: it has been there for a while, and has a free slot
 }
@@ -33,7 +34,7 @@ const (
 )
 
 func watch(h *promise.History) *cluster {
-	c := &cluster{reachable: map[string]spans{}, narrowed: map[string]spans{}, full: map[string]spans{}, available: map[string]spans{}}
+	c := &cluster{reachable: map[string]spans{}, narrowed: map[string]spans{}, limping: map[string]spans{}, full: map[string]spans{}, available: map[string]spans{}}
 	changes := changesOf(h)
 	since, among := time.Duration(0), "" // the last change among the servers
 	for i, at := range changes[:len(changes)-1] {
@@ -63,6 +64,9 @@ func watch(h *promise.History) *cluster {
 				c.reachable[m.Name] = append(c.reachable[m.Name], span{at, until})
 			default:
 				c.narrowed[m.Name] = append(c.narrowed[m.Name], span{at, until})
+			}
+			if now.limping[m.Name] && now.reaches(m.Name, leaders) {
+				c.limping[m.Name] = join(append(c.limping[m.Name], span{at, until}))
 			}
 		}
 	}
@@ -96,6 +100,7 @@ func changesOf(h *promise.History) []time.Duration {
 type conditions struct {
 	servers  []string
 	broken   map[string]bool  // members that do not work, or badly
+	limping  map[string]bool  // those that work badly
 	cuts     []*promise.Fault // links that are cut
 	timeless bool             // most clocks are wrong; see wrongClocks
 	loss     uint32           // the share of frames that the network loses, in millionths: faults add up
@@ -108,7 +113,7 @@ type conditions struct {
 const wrongTime = "time "
 
 func conditionsAt(h *promise.History, at time.Duration) *conditions {
-	now := &conditions{broken: map[string]bool{}, timeless: wrongClocks(h, at)}
+	now := &conditions{broken: map[string]bool{}, limping: map[string]bool{}, timeless: wrongClocks(h, at)}
 	if now.timeless {
 		now.rough, now.among = true, wrongTime
 	}
@@ -178,6 +183,9 @@ func (c *conditions) apply(i int, f *promise.Fault, at time.Duration) {
 		matters = true
 	case "slow", "disk-slow", "disk-full", "disk-error":
 		c.rough = c.rough || matters // it may be the leader
+		for _, m := range f.Members {
+			c.limping[m] = true
+		}
 		fallthrough
 	default:
 		for _, m := range f.Members {
@@ -306,7 +314,8 @@ const fresh = 5 * time.Second
 func (c *cluster) absence(members []string, from, to time.Duration) (longest time.Duration) {
 	for _, m := range members {
 		for _, away := range always.without(c.reachable[m]) {
-			if from-fresh <= away.from && away.from <= to {
+			began := func(at time.Duration) bool { return from-fresh <= at && at <= to && away.from <= at && at < away.to }
+			if began(away.from) || slices.ContainsFunc(c.limping[m], func(s span) bool { return began(s.to) }) {
 				longest = max(longest, away.to-away.from)
 			}
 		}
