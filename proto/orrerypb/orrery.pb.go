@@ -9935,7 +9935,7 @@ type HeartbeatGranted struct {
 	Incarnation      uint64                 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Seq              uint64                 `protobuf:"varint,4,opt,name=seq,proto3" json:"seq,omitempty"`
 	SentNs           int64                  `protobuf:"varint,5,opt,name=sent_ns,json=sentNs,proto3" json:"sent_ns,omitempty"`
-	LostAfterNs      int64                  `protobuf:"varint,6,opt,name=lost_after_ns,json=lostAfterNs,proto3" json:"lost_after_ns,omitempty"`
+	LostAfterNs      int64                  `protobuf:"varint,6,opt,name=lost_after_ns,json=lostAfterNs,proto3" json:"lost_after_ns,omitempty"` // 0: no lease, only a test of whether the member hears the leader
 	HeartbeatEveryNs int64                  `protobuf:"varint,7,opt,name=heartbeat_every_ns,json=heartbeatEveryNs,proto3" json:"heartbeat_every_ns,omitempty"`
 	FenceFloor       uint64                 `protobuf:"varint,8,opt,name=fence_floor,json=fenceFloor,proto3" json:"fence_floor,omitempty"` // attempts with lower fences have ended and can be forgotten
 	TimeNs           int64                  `protobuf:"varint,9,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`             // the cluster's time
