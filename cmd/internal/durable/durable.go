@@ -6,6 +6,7 @@ package durable
 import (
 	"errors"
 	"os"
+	"syscall"
 )
 
 // SyncFolder makes the entries of a directory durable.
@@ -15,4 +16,20 @@ func SyncFolder(path string) error {
 		return err
 	}
 	return errors.Join(Sync(folder), folder.Close())
+}
+
+// syncWith syncs a file through its descriptor, with the errors of [os.File.Sync].
+func syncWith(f *os.File, sync func(fd uintptr) syscall.Errno) error {
+	var errno syscall.Errno
+	raw, err := f.SyscallConn()
+	if err == nil {
+		err = raw.Control(func(fd uintptr) { errno = sync(fd) })
+	}
+	switch {
+	case err != nil:
+		return f.Sync() // the file is closed: return the error of package os
+	case errno != 0:
+		return &os.PathError{Op: "sync", Path: f.Name(), Err: errno}
+	}
+	return nil
 }

@@ -17,18 +17,7 @@ func hostSync(fd int32, answer *int32) syscall.Errno
 // Sync makes the content of a file or the entries of a folder durable, while other goroutines continue. Its
 // errors are those of [os.File.Sync]. A file that is closed during the call stays open until it returns.
 func Sync(f *os.File) error {
-	var errno syscall.Errno
-	raw, err := f.SyscallConn()
-	if err == nil {
-		err = raw.Control(func(fd uintptr) { errno = sync(int32(fd)) })
-	}
-	switch {
-	case err != nil:
-		return f.Sync() // the file is closed: return the error of package os
-	case errno != 0:
-		return &os.PathError{Op: "sync", Path: f.Name(), Err: errno}
-	}
-	return nil
+	return syncWith(f, func(fd uintptr) syscall.Errno { return sync(int32(fd)) })
 }
 
 func sync(fd int32) syscall.Errno {
