@@ -66,13 +66,13 @@ func watch(h *promise.History) *cluster {
 				c.narrowed[m.Name] = append(c.narrowed[m.Name], span{at, until})
 			}
 			if now.limping[m.Name] && now.reaches(m.Name, leaders) {
-				c.limping[m.Name] = join(append(c.limping[m.Name], span{at, until}))
+				c.limping[m.Name] = append(c.limping[m.Name], span{at, until})
 			}
 		}
 	}
 	c.works = join(c.works)
 	for _, m := range h.Members {
-		c.reachable[m.Name] = join(c.reachable[m.Name])
+		c.reachable[m.Name], c.limping[m.Name] = join(c.reachable[m.Name]), join(c.limping[m.Name])
 		c.full[m.Name] = full(h, m)
 		c.available[m.Name] = c.reachable[m.Name].after(settle).without(c.full[m.Name])
 	}
