@@ -33,6 +33,8 @@ func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues)
 	}
 	defer func() {
 		time.AfterFunc(time.Second, end) // to commit and to leave the group
+		// Close commits nothing if a heartbeat has just failed. If this fails too, the records come again, with their keys.
+		_ = client.CommitMarkedOffsets(life)
 		client.Close()
 	}()
 	check := func() error { return checkTopic(ctx, client, o.Text("topic")) }

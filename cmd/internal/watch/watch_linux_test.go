@@ -238,28 +238,35 @@ func TestEachMessageHasOneKeyWhoeverDies(t *testing.T) {
 				m.Ack(m.ref)
 			}
 
-			fresh := func(body string) actors.MessageArrived {
-				b.send(body)
-				for {
-					if arrived := m.message(trigger); !booked[arrived.Key] {
-						return arrived
-					}
+			// unbooked acknowledges what comes again, and counts it.
+			unbooked := func() (arrived actors.MessageArrived, repeated int) {
+				for arrived = m.message(trigger); booked[arrived.Key]; arrived = m.message(trigger) {
+					repeated++
 					m.Ack(m.ref)
 				}
+				return arrived, repeated
 			}
-			secret := fresh(`{"n": 11, "pin": "1234"}`)
+			b.send(`{"n": 11, "pin": "1234"}`)
+			secret, _ := unbooked()
 			if pin, err := m.cfg.Vault.Open(orrery.SealedName("pin"), secret.Given.Sealed["pin"]); pin != "1234" || len(secret.Given.Values) != 1 {
 				t.Errorf("a secret value: got %+v, %v", secret, err)
 			}
+			booked[secret.Key] = true
 			m.Ack(m.ref)
-			unfit := fresh("not JSON")
+			b.send("not JSON")
+			unfit, _ := unbooked()
 			if _, err := (orrery.Params{}).Resolve(unfit.Given, orrery.Given{}, nil); err == nil || !strings.Contains(err.Error(), "not JSON") {
 				t.Errorf("a message that does not fit: got %+v", unfit)
 			}
-			m.listen(trigger)
-			if first := m.message(trigger); first.Key != unfit.Key {
-				t.Errorf("the broker has not kept the acknowledgements: got %+v", first)
-			}
+			// A subscription that closes waits only a second for its broker, so its last acknowledgements may be lost.
+			eventually(t, "the broker to keep the acknowledgements", func() bool {
+				m.listen(trigger)
+				first, repeated := unbooked()
+				if first.Key != unfit.Key {
+					t.Fatalf("got %+v, want the message that was never acknowledged", first)
+				}
+				return repeated == 0
+			})
 		})
 	}
 }
