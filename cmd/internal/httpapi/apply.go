@@ -74,7 +74,7 @@ func (a *API) applyJobs(c *call, q applyParams) error {
 	defer end()
 	d, err := a.readList(c, planParams(q))
 	if err != nil {
-		if first := c.firstMemo(); first != nil {
+		if first := c.earlier("").GetMemo(); first != nil {
 			return c.plan(retriedPlan(nil, first), true)
 		}
 		return err
@@ -86,7 +86,7 @@ func (a *API) applyJobs(c *call, q applyParams) error {
 	}
 	knowsLists := store.KnowsLists(d.version)
 	if (all == nil || d.named != nil) && knowsLists {
-		if first := c.firstMemo(); first != nil {
+		if first := c.earlier("").GetMemo(); first != nil {
 			return c.plan(retriedPlan(d.changes, first), true)
 		}
 	}
@@ -210,30 +210,6 @@ func (c *call) writeAll(all *orrerypb.WriteJobsRequest) (memo []byte, err error)
 		err = orrery.Errorf(code, "%s%v", nothingChanged, err)
 	}
 	return response.GetAnswer().GetMemo(), err
-}
-
-// firstMemo returns the memo of an earlier request with the same idempotency key, or nil if there was none or
-// it failed.
-func (c *call) firstMemo() []byte {
-	if c.params.Key == "" {
-		return nil
-	}
-	memo, _ := c.recall("")
-	return memo
-}
-
-// recall returns the memo that the state has stored for a part of the request's idempotency key. The error has code
-// NotFound if there is none.
-func (c *call) recall(part string) (memo []byte, err error) {
-	request := &orrerypb.Request{}
-	if err := c.addIdentity(part, request); err != nil {
-		return nil, err
-	}
-	response, err := c.api.askLeader(c.r.Context(), &orrerypb.Request{Body: &orrerypb.Request_Recall{Recall: &orrerypb.RecallRequest{RequestId: request.RequestId}}})
-	if err != nil {
-		return nil, err
-	}
-	return response.GetAnswer().GetMemo(), nil
 }
 
 // retriedPlan returns the response to a retry: the changes that the first try made, and the other jobs of the list as

@@ -30,17 +30,43 @@ func (a *API) startBackfill(c *call, q dryRunParams) error {
 	if err := c.decodeBody(&b); err != nil {
 		return err
 	}
+	request, plan, err := c.planBackfill(b)
+	var done *orrerypb.Response
+	if !q.DryRun {
+		done, err = c.submitUnless(err, &orrerypb.Request{Body: &orrerypb.Request_StartBackfill{StartBackfill: request}})
+	}
+	if err != nil {
+		return err
+	}
+	var jobs []api.BackfillJob
+	id := api.FormatID(done.GetAnswer().GetExecution())
+	for _, j := range plan.GetJobs() {
+		jobs = append(jobs, api.BackfillJob{
+			Job: j.GetJob(), ID: id, From: b.From, To: b.To, Total: len(j.DueNs), Waiting: len(j.DueNs),
+			First: wire.Time(slices.Min(j.DueNs)), Last: wire.Time(slices.Max(j.DueNs)),
+		})
+	}
+	if plan == nil { // a retry whose jobs no longer allow it
+		for _, name := range b.Jobs {
+			jobs = append(jobs, api.BackfillJob{Job: name, ID: id, From: b.From, To: b.To})
+		}
+	}
+	return c.json(http.StatusOK, jobs)
+}
+
+// planBackfill checks a backfill against its jobs, and returns its request and what it would run.
+func (c *call) planBackfill(b api.Backfill) (*orrerypb.StartBackfillRequest, *orrerypb.StartBackfill, error) {
 	from, errFrom := parseDate("from", b.From)
 	to, errTo := parseDate("to", b.To)
 	switch {
 	case len(b.Jobs) == 0 || len(b.Jobs) > orrery.MaxFires:
-		return orrery.Invalidf("jobs: %d names: expected 1 to %d", len(b.Jobs), orrery.MaxFires)
+		return nil, nil, orrery.Invalidf("jobs: %d names: expected 1 to %d", len(b.Jobs), orrery.MaxFires)
 	case b.Parallel < 0 || b.Parallel > orrery.MaxFires:
-		return orrery.Invalidf("parallel %d: expected 1 to %d", b.Parallel, orrery.MaxFires)
+		return nil, nil, orrery.Invalidf("parallel %d: expected 1 to %d", b.Parallel, orrery.MaxFires)
 	}
-	k, err := a.latestCatalog(c.r.Context())
+	k, err := c.api.latestCatalog(c.r.Context())
 	if err := cmp.Or(errFrom, errTo, err); err != nil {
-		return err
+		return nil, nil, err
 	}
 	request := &orrerypb.StartBackfillRequest{Names: b.Jobs, FromDate: from, ToDate: to, Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst}
 	var definitions []*store.Definition
@@ -51,37 +77,23 @@ func (a *API) startBackfill(c *call, q dryRunParams) error {
 	for _, name := range b.Jobs {
 		view, err := c.job(name)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		def, own := store.Define(view.GetRecord(), k.cfg), maps.Clone(values)
 		maps.DeleteFunc(own, func(name, _ string) bool { _, declared := def.Job.Params[name]; return !declared })
 		if err := def.Job.Params.Check(orrery.Given{Values: own}); err != nil { // once sealed, they cannot be checked
-			return orrery.Invalidf("job %q: %v", name, err)
+			return nil, nil, orrery.Invalidf("job %q: %v", name, err)
 		}
 		for name, p := range def.Job.Params {
 			all[name] = orrery.Param{Secret: p.Secret || all[name].Secret, Default: new("")}
 		}
 		definitions = append(definitions, def)
 	}
-	if request.Values, err = a.seal(all, values); err != nil {
-		return err
+	if request.Values, err = c.api.seal(all, values); err != nil {
+		return nil, nil, err
 	}
 	plan, err := store.PlanBackfill(definitions, request, time.Now())
-	var started *orrerypb.Answer
-	if err == nil && !q.DryRun {
-		started, err = c.write("", &orrerypb.Request{Body: &orrerypb.Request_StartBackfill{StartBackfill: request}})
-	}
-	if err != nil {
-		return err
-	}
-	var jobs []api.BackfillJob
-	for _, j := range plan.GetJobs() {
-		jobs = append(jobs, api.BackfillJob{
-			Job: j.GetJob(), ID: api.FormatID(started.GetExecution()), From: b.From, To: b.To, Total: len(j.DueNs), Waiting: len(j.DueNs),
-			First: wire.Time(slices.Min(j.DueNs)), Last: wire.Time(slices.Max(j.DueNs)),
-		})
-	}
-	return c.json(http.StatusOK, jobs)
+	return request, plan, err
 }
 
 // backfillsOf returns the backfills of a job that are in progress, oldest first, or else its latest one.

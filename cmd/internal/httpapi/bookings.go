@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"maps"
-	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -67,41 +66,46 @@ type bookParams struct {
 
 func (a *API) book(c *call, q bookParams) error {
 	name := c.r.PathValue("job")
-	view, err := c.latestJob(name)
-	if err != nil && !c.mayBeRetry(err) {
-		return err
-	}
-	k, err := a.catalogFrom(c.r.Context(), a.recentStatus)
+	book, err := c.bookRequest(name, q)
+	done, err := c.submitUnless(err, &orrerypb.Request{Body: &orrerypb.Request_Book{Book: book}})
 	if err != nil {
 		return err
 	}
-	job := wire.ToJob(view.GetRecord().GetJob())
-	zone, err := job.Location(k.cfg)
-	if err != nil {
-		return err
-	}
-	at := parseWhen(q.At, time.Now(), zone)
-	if q.At != "" && (at.Year() < 1971 || at.Year() >= 2200) {
-		return orrery.Invalidf("at %q: expected a time such as 2027-03-03T09:00, or a duration such as 2h", q.At)
-	}
-	book := &orrerypb.BookRequest{Name: name, Uid: view.GetState().GetUid(), Key: cmp.Or(q.Key, rand.Text()), AtNs: wire.Nanos(at)}
-	if view == nil {
-		book.Uid = math.MaxUint64 // of no job: only the answer to an earlier try is wanted
-	} else if book.Values, err = c.sealBody(job.Params); err != nil {
-		return err
-	}
-	answer, err := c.write("", &orrerypb.Request{Body: &orrerypb.Request_Book{Book: book}})
-	if err != nil {
-		return err
+	answer := done.GetAnswer()
+	if answer.GetKey() == "" {
+		return errKeyReused
 	}
 	c.setResultHeaders(answer)
 	booking, err := c.booking(answer.GetKey()) // a retry has made another random key
 	if orrery.CodeOf(err) == orrery.NotFound { // it was cancelled since, or its job deleted
-		booking = fromBooking(name, &orrerypb.Booking{Key: answer.GetKey(), AtNs: book.AtNs, Values: book.Values, Execution: answer.GetExecution()})
+		booking = fromBooking(name, &orrerypb.Booking{Key: answer.GetKey(), AtNs: book.GetAtNs(), Values: book.GetValues(), Execution: answer.GetExecution()})
 	} else if err != nil {
 		return orrery.Errorf(orrery.Unknown, "booking %q was made, but could not be read afterwards: %v", answer.GetKey(), err)
 	}
 	return c.json(http.StatusOK, booking)
+}
+
+// bookRequest checks a booking against the latest definition of its job.
+func (c *call) bookRequest(name string, q bookParams) (*orrerypb.BookRequest, error) {
+	view, err := c.latestJob(name)
+	if err != nil {
+		return nil, err
+	}
+	k, err := c.api.catalogFrom(c.r.Context(), c.api.recentStatus)
+	if err != nil {
+		return nil, err
+	}
+	job := wire.ToJob(view.GetRecord().GetJob())
+	zone, err := job.Location(k.cfg)
+	if err != nil {
+		return nil, err
+	}
+	at := parseWhen(q.At, time.Now(), zone)
+	if q.At != "" && (at.Year() < 1971 || at.Year() >= 2200) {
+		return nil, orrery.Invalidf("at %q: expected a time such as 2027-03-03T09:00, or a duration such as 2h", q.At)
+	}
+	values, err := c.sealBody(job.Params)
+	return &orrerypb.BookRequest{Name: name, Uid: view.GetState().GetUid(), Key: cmp.Or(q.Key, rand.Text()), AtNs: wire.Nanos(at), Values: values}, err
 }
 
 // bookings reads bookings of the job in the path.

@@ -80,27 +80,64 @@ func TestConcurrentCreation(t *testing.T) {
 
 // A retry with the same key gets the first response, whatever others did since.
 func TestRetryGetsTheFirstResponse(t *testing.T) {
+	deleteJob := func(m *member) { m.ask("DELETE", "/v1/jobs/x", "").want(200, "") }
+	clearHistory := func(m *member) {
+		eventually(m.t, "the run ends", func() bool { return m.ask("GET", "/v1/busy", "").body == "[]" })
+		m.ask("DELETE", "/v1/jobs/x/executions", "").want(200, "")
+	}
+	withParam := func(name string) func(*member) {
+		return func(m *member) {
+			m.ask("POST", "/v1/jobs", job("x", "true", `"params":{"`+name+`":{"type":"number"}}`)).want(201, "")
+		}
+	}
 	for name, test := range map[string]struct {
 		before, after func(m *member)
 		method, path  string // EXECUTION is the latest of the job
+		body          string
 		status        int
 		part          string
 	}{
 		"a run, and the job is deleted": {
-			after:  func(m *member) { m.ask("DELETE", "/v1/jobs/x", "").want(200, "") },
+			after:  deleteJob,
 			method: "POST", path: "/v1/jobs/x/run", status: 200, part: `"name":"x"`,
 		},
 		"a run that waits, and the job is deleted": {
-			after:  func(m *member) { m.ask("DELETE", "/v1/jobs/x", "").want(200, "") },
+			after:  deleteJob,
 			method: "POST", path: "/v1/jobs/x/run?wait=30s", status: 200, part: `"name":"x"`,
 		},
 		"a cancel, and the history is cleared": {
 			before: func(m *member) { m.ask("POST", "/v1/jobs", job("x", "hang")).want(201, ""); m.run("x") },
-			after: func(m *member) {
-				eventually(m.t, "the run ends", func() bool { return m.ask("GET", "/v1/busy", "").body == "[]" })
-				m.ask("DELETE", "/v1/jobs/x/executions", "").want(200, "")
-			},
+			after:  clearHistory,
 			method: "POST", path: "/v1/jobs/x/executions/EXECUTION/cancel", status: 200, part: `"job_name":"x"`,
+		},
+		"a run with a value, and the parameter is renamed": {
+			before: withParam("n"), after: withParam("m"),
+			method: "POST", path: "/v1/jobs/x/run", body: `{"n":1}`, status: 200, part: `"name":"x"`,
+		},
+		"a booking with a value, and the parameter is renamed": {
+			before: withParam("n"), after: withParam("m"),
+			method: "POST", path: "/v1/jobs/x/bookings?at=2150-01-01", body: `{"n":1}`, status: 200, part: `"at":"2150-01-01`,
+		},
+		"a backfill, and the job is deleted": {
+			before: func(m *member) { m.ask("POST", "/v1/jobs", scheduled("x", halfADayAway())).want(201, "") },
+			after:  deleteJob,
+			method: "POST", path: "/v1/backfills", body: `{"jobs":["x"],"from":"2021-03-01","to":"2021-03-02"}`, status: 200, part: `"job":"x","id":"1"`,
+		},
+		"a repair, and the history is cleared": {
+			before: func(m *member) {
+				m.ask("POST", "/v1/jobs", job("x", "false")).want(201, "")
+				m.ask("POST", "/v1/jobs/x/run?wait=1m", "").want(200, "")
+			},
+			after:  clearHistory,
+			method: "POST", path: "/v1/executions/EXECUTION/retry", status: 200, part: `"id":"2"`,
+		},
+		"a pause, and its calendar is deleted": {
+			before: func(m *member) { m.ask("PUT", "/v1/calendars/closed", `{"dates":["12-25"]}`).want(200, "") },
+			after: func(m *member) {
+				m.ask("DELETE", "/v1/pauses/p", "").want(200, "")
+				m.ask("DELETE", "/v1/calendars/closed", "").want(200, "")
+			},
+			method: "PUT", path: "/v1/pauses/p", body: `{"jobs":"x","schedule":"0 2 * * *","for":"1h","days":{"except":"closed"}}`, status: 200, part: `"name":"p"`,
 		},
 		"a delete of a parent, and its child is deleted": {
 			before: func(m *member) { m.ask("POST", "/v1/jobs", after("y", "x")).want(201, "") },
@@ -108,7 +145,7 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 			method: "DELETE", path: "/v1/jobs/x", status: 404, part: "has dependents",
 		},
 		"a run of a job that did not exist": {
-			before: func(m *member) { m.ask("DELETE", "/v1/jobs/x", "").want(200, "") },
+			before: deleteJob,
 			after:  func(m *member) { m.ask("POST", "/v1/jobs", job("x", "true")).want(201, "") },
 			method: "POST", path: "/v1/jobs/x/run", status: 404, part: `no job "x"`,
 		},
@@ -120,13 +157,21 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 				test.before(m)
 			}
 			path, key := m.latestIn(test.path), "Idempotency-Key: "+name
-			first := m.ask(test.method, path, "", key).want(test.status, test.part)
+			first := m.ask(test.method, path, test.body, key).want(test.status, test.part)
 			test.after(m)
-			again := m.ask(test.method, path, "", key).want(test.status, test.part)
+			again := m.ask(test.method, path, test.body, key).want(test.status, test.part)
 			if is, was := again.header.Get("X-Orrery-Execution"), first.header.Get("X-Orrery-Execution"); is != was {
 				t.Errorf("the second response names execution %q, the first %q", is, was)
 			}
 		})
+	}
+}
+
+func TestAKeyOfAnotherKindOfRequestIsAConflict(t *testing.T) {
+	m := newWorld(t).a
+	m.ask("POST", "/v1/jobs", job("x", "true"), "Idempotency-Key: k").want(201, "")
+	for _, path := range []string{"/v1/jobs/x/bookings", "/v1/executions/1/retry"} {
+		m.ask("POST", path, "", "Idempotency-Key: k").want(409, "already used for a different request")
 	}
 }
 

@@ -135,15 +135,16 @@ func selectionKey(i int) string { return fmt.Sprintf("/#%d", i) }
 func (c *call) storedSelection(filter string) ([]string, error) {
 	var text []byte
 	for i := 0; ; i++ {
-		memo, err := c.recall(selectionKey(i))
+		answer, err := c.recall(selectionKey(i))
 		if orrery.CodeOf(err) == orrery.NotFound && i == 0 {
 			return nil, nil
 		}
 		if err != nil {
 			return nil, err
 		}
+		memo := answer.GetMemo()
 		if len(memo) == 0 {
-			return nil, orrery.Errorf(orrery.Conflict, "%s: already used for a different request", headerKey)
+			return nil, errKeyReused
 		}
 		text = append(text, memo[1:]...)
 		if memo[0] == lastPart {

@@ -33,8 +33,14 @@ func (a *API) writeJob(c *call, q writeJobParams) error {
 		return errWritesPaused
 	}
 	job, tally, source, err := c.jobOfBody(k)
-	if err != nil {
-		return c.refuseUnlessWritten(job, err)
+	if err != nil && job.Name == "" {
+		return err
+	} else if err != nil { // it may have been valid at the first try
+		done, err := c.submitUnless(err, nil)
+		if err != nil {
+			return err
+		}
+		return c.showCreated(done, wire.FromJob(job))
 	}
 	cond, err := c.condition(job.Name)
 	if err != nil {
@@ -69,19 +75,6 @@ func (c *call) showCreated(done *orrerypb.Response, job *orrerypb.Job) error {
 	c.setResultHeaders(done.GetAnswer())
 	c.w.Header().Set("Location", "/v1/jobs/"+url.PathEscape(job.GetName()))
 	return c.showWritten(http.StatusCreated, done, job)
-}
-
-// refuseUnlessWritten returns the error of an invalid job, unless an earlier try with the same idempotency key has written
-// it: its calendars may have been deleted since. To find out, it writes an empty job, which the leader never accepts.
-func (c *call) refuseUnlessWritten(job orrery.Job, invalid error) error {
-	if c.params.Key == "" || job.Days.IsZero() {
-		return invalid
-	}
-	done, err := c.submit("", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: job.Name}}}})
-	if err != nil {
-		return invalid
-	}
-	return c.showCreated(done, wire.FromJob(job))
 }
 
 // importedTally returns the counters that a job imported from Dkron keeps, or nil. A job with a version comes from

@@ -360,12 +360,6 @@ func (a *API) deleteJob(c *call) error {
 	return cond.explainConflict(err)
 }
 
-// mayBeRetry reports whether err is a NotFound that an earlier try with the same idempotency key may not have had.
-// The write is then sent anyway, since the state has the response to that try.
-func (c *call) mayBeRetry(err error) bool {
-	return c.params.Key != "" && orrery.CodeOf(err) == orrery.NotFound
-}
-
 func deleteRequest(name string, check uint64) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: name, CheckVersion: check}}}
 }
@@ -422,10 +416,7 @@ func (a *API) runJob(c *call, q runParams) error {
 		return err
 	}
 	request, err := c.runWith(name, before, q)
-	if err != nil {
-		return err
-	}
-	done, err := c.submit("", request)
+	done, err := c.submitUnless(err, request)
 	if err != nil {
 		return err
 	}

@@ -163,7 +163,9 @@ func (a *API) putNamed(c *call, q dryRunParams) error {
 		return err
 	}
 	after, invalid := c.withNamed(k, []*definition.Definition{read})
-	if invalid != nil {
+	if invalid != nil && !q.DryRun && c.earlier(namedPart(c.op.kind, name)) != nil {
+		return c.json(http.StatusOK, api.Change{Kind: c.op.kind, Name: name, Action: api.ActionNone})
+	} else if invalid != nil {
 		return &httpError{cause: orrery.Invalidf("%s", joinErrors(mistakeLines(invalid))), status: http.StatusBadRequest, mistakes: invalid}
 	}
 	changes, err := c.planNamed(k, after, []*definition.Definition{read}, nil)
@@ -208,6 +210,9 @@ func (c *call) writeNamedIf(w *orrerypb.WriteNamed) error {
 }
 
 func (c *call) writeNamed(w *orrerypb.WriteNamed) error {
-	_, err := c.write("/"+w.Named.Kind+"/"+w.Named.Name, &orrerypb.Request{Body: &orrerypb.Request_WriteNamed{WriteNamed: w}})
+	_, err := c.write(namedPart(w.Named.Kind, w.Named.Name), &orrerypb.Request{Body: &orrerypb.Request_WriteNamed{WriteNamed: w}})
 	return err
 }
+
+// namedPart returns the suffix of the idempotency key for the write of a named definition.
+func namedPart(kind, name string) string { return "/" + kind + "/" + name }

@@ -97,7 +97,7 @@ func (a *API) endPause(c *call, q missedParams) error {
 	if p := k.pause(name); p != nil {
 		switch w, left := p.Window(now); {
 		case left && (w.Contains(now) || p.Schedule == ""): // ending a single window before it begins cancels it
-		case c.isRetry("/" + api.KindPause + "/" + name):
+		case c.earlier(namedPart(api.KindPause, name)) != nil:
 		case left:
 			return orrery.Errorf(orrery.Conflict, "pause %q is not in force: its next window begins at %s; edit or delete it to prevent that", name, w.From.UTC().Format(time.RFC3339))
 		default:
@@ -105,12 +105,6 @@ func (a *API) endPause(c *call, q missedParams) error {
 		}
 	}
 	return c.writePause(orrery.Pause{Name: name, Missed: q.value()}, true)
-}
-
-// isRetry reports whether the state has applied a part of this request before.
-func (c *call) isRetry(part string) bool {
-	_, err := c.recall(part)
-	return c.params.Key != "" && err == nil
 }
 
 // pausedBy returns the pause that holds a job now or at its next due time, or "".

@@ -33,10 +33,24 @@ func (c *call) repair(r *orrerypb.Repair) error {
 	if err != nil {
 		return err
 	}
+	if answer.GetExecution() == 0 {
+		return errKeyReused
+	}
 	c.setResultHeaders(answer)
 	record, err := c.api.readExecution(c.r.Context(), answer.GetExecution())
-	if err != nil {
+	if orrery.CodeOf(err) == orrery.NotFound { // it has left the history since
+		record = createdRepair(r, answer.GetExecution())
+	} else if err != nil {
 		return orrery.Errorf(orrery.Unknown, "the repair is execution %d, which could not be read afterwards: %v", answer.GetExecution(), err)
 	}
 	return c.json(http.StatusOK, api.FromExecution(record))
+}
+
+// createdRepair returns a record of a repair with only what its request determines.
+func createdRepair(r *orrerypb.Repair, id uint64) *orrerypb.ExecutionRecord {
+	record := &orrerypb.ExecutionRecord{Id: id, Cause: uint32(orrery.CauseRepair), State: uint32(orrery.StateQueued), Ready: true}
+	if r.Done {
+		record.State, record.Outcome, record.Marked = uint32(orrery.StateClosed), uint32(orrery.OutcomeSucceeded), true
+	}
+	return record
 }

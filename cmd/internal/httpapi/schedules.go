@@ -122,7 +122,7 @@ func (a *API) moveJobs(c *call, q dryRunParams) error {
 	if err := c.decodeBody(&request); err != nil {
 		return err
 	}
-	if first := c.firstMemo(); first != nil && !q.DryRun { // a retry must not shift the jobs again
+	if first := c.earlier("").GetMemo(); first != nil && !q.DryRun { // a retry must not shift the jobs again
 		return c.jsonText(http.StatusOK, first)
 	}
 	k, err := a.latestCatalog(c.r.Context())

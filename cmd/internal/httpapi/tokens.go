@@ -208,7 +208,7 @@ func (a *API) createToken(c *call) error {
 		return err
 	}
 	if len(answer.GetTokens()) != 1 {
-		return orrery.Errorf(orrery.Conflict, "%s: already used for a different request", headerKey)
+		return errKeyReused
 	}
 	token.Id, token.Author, token.CreatedNs = answer.GetTokens()[0], c.author(), wire.Nanos(time.Now())
 	created := api.FromToken(token)
