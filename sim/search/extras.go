@@ -70,6 +70,28 @@ var runLines = extras{
 	times: "{at 5s..2m STEP|at 3rd finishing STEP|at 10s..100s STEP every {3s|20s}|about every 30s STEP}",
 }
 
+const scopeLine = "scope shop {|members role=web|members server=true} run-as {any|shop|shop, admin}"
+
+// scopeLines are scopes and their users. The jobs of dateLines may be in the scope too.
+var scopeLines = extras{
+	stream: "random/scopes",
+	always: []string{"users m1 as {shop|shop, admin}", "{|users m2 as shop, admin|users m2, m3 as shop|users m2, m4 as admin}", scopeLine},
+	jobs:   []string{"job orders {every 5s|every 20s|after job1 on always} scope shop {||su admin}"},
+	steps:  []string{"put " + scopeLine, "run orders"},
+	times:  "at {5s..2m|firing orders|3rd assigning|2nd electing} STEP",
+}
+
+// pingLines are a job elsewhere and its pings, which come on time, at any time or never.
+var pingLines = extras{
+	stream: "random/pings",
+	always: []string{
+		`job remote cron "{*/20|0|7,37} * * * * *" elsewhere {|start-deadline 8s|start-deadline 1m} {|deadline 15s} {|slow-after 10s|notify-on failure} {||history 1}`,
+	},
+	jobs:  []string{"job local after remote on {success|failure|always}"},
+	steps: []string{"ping remote start {|rid r-*}", "ping remote {|exit 3} {|rid r-*}", "ping remote {|log}", "{run|cancel|toggle} remote"},
+	times: "{at 20s..2m STEP every {20s|30s|1m}|at {5s..2m|firing remote} STEP|about every 30s STEP}",
+}
+
 // maxDraws limits the tries for a check that accepts none of the lines. Others accept about one draw in five.
 const maxDraws = 100
 

@@ -11,7 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/script"
 )
 
-// TestExtrasOnlyAddToARandomScenario also checks that all their words are drawn, and that about a quarter of the scenarios have none.
+// TestExtrasOnlyAddToARandomScenario also checks that all their words are drawn, and that some scenarios have none.
 func TestExtrasOnlyAddToARandomScenario(t *testing.T) {
 	const salts = 200
 	var all strings.Builder
@@ -19,21 +19,22 @@ func TestExtrasOnlyAddToARandomScenario(t *testing.T) {
 	for salt := range uint64(salts) {
 		s, plain := Random(salt, script.CheckJobs), randomBase(salt, script.CheckJobs)
 		all.Write(scenario.Print(s))
-		if len(s.Definitions) > 0 {
+		if len(s.Jobs) > len(plain.Jobs) {
 			extended++
-			s.Starts, s.Definitions, s.Jobs, s.Steps = plain.Starts, nil, s.Jobs[:len(plain.Jobs)], s.Steps[:len(plain.Steps)]
+			s.Starts, s.Users, s.Definitions, s.Jobs, s.Steps = plain.Starts, nil, nil, s.Jobs[:len(plain.Jobs)], s.Steps[:len(plain.Steps)]
 		}
 		if diff := cmp.Diff(string(scenario.Print(plain)), string(scenario.Print(s))); diff != "" {
 			t.Fatalf("salt %d (-without extras +with):\n%s", salt, diff)
 		}
 	}
-	if extended < 2*salts/3 || extended > 5*salts/6 {
+	if extended < 5*salts/6 || extended == salts {
 		t.Errorf("%d of %d scenarios have extras", extended, salts)
 	}
 	for _, words := range []string{
 		"days only", "instead next", "instead previous", "for-date", "waits for", "finish-by", "scope", "members role", "missed all", "put calendar",
 		"delete calendar", "put pause", "resume pause", "delete pause", " date 2026", "latest-first", "parallel 2", "cancel backfill",
 		"uses db", "pause-after", "watches", "listens", "key k-*", " due ", "cancel booking", "repair sink", " done", "put resource", "put file", "put message",
+		"users", "run-as any", "su admin", "put scope", "elsewhere", "ping remote start", "exit 3", "rid r-*",
 	} {
 		if !strings.Contains(all.String(), words) {
 			t.Errorf("no scenario has %q", words)

@@ -9,11 +9,15 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Random draws a scenario from the whole language: members, jobs with their options, clients, steps and faults. Half of
-// them have calendars, pauses and dates, and half have parameters, bookings and resources. The workload fits its cluster, so any broken
-// promise is worth investigating. Equal salts give equal scenarios, and all pass check.
+// Random draws a scenario from the whole language: members, jobs with their options, clients, steps and faults. Each
+// group of [extras] is in half of them. The workload fits its cluster, so any broken promise is worth investigating. Equal
+// salts give equal scenarios, and all pass check.
 func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
-	return runLines.addTo(dateLines.addTo(randomBase(salt, check), salt, check), salt, check)
+	s := randomBase(salt, check)
+	for _, e := range []extras{dateLines, runLines, scopeLines, pingLines} {
+		s = e.addTo(s, salt, check)
+	}
+	return s
 }
 
 func randomBase(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
