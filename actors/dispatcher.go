@@ -37,7 +37,8 @@ type Dispatcher struct {
 	log store.Log
 
 	phase        dispatcherPhase
-	term         uint64 // of the current leadership; 0: none
+	term         uint64        // of the current leadership; 0: none
+	ledAt        time.Duration // by Boot; when it began
 	config       orrery.ClusterConfig
 	catalog      *store.Catalog // for the pauses of members
 	oldLeasesEnd time.Duration  // by Boot; leases from earlier leaders have expired then
@@ -242,7 +243,7 @@ func (d *Dispatcher) stale(msg any) bool {
 
 func (d *Dispatcher) lead(m LeadershipGained) {
 	d.reset()
-	d.phase, d.term = dispatcherTakingOver, m.Term
+	d.phase, d.term, d.ledAt = dispatcherTakingOver, m.Term, d.env.Boot()
 	d.config, d.version = m.Config.WithDefaults(), m.Version
 	d.clock, d.clockSet, d.lastAt = newLeaderClock(d.env, m), m.ClockSet, m.LastAt
 	if m.Silence > d.config.LostAfter {

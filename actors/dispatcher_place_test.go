@@ -178,6 +178,27 @@ func TestWhereTheNextAttemptRuns(t *testing.T) {
 	}
 }
 
+func TestANewLeaderWaitsBrieflyForADifferentMember(t *testing.T) {
+	for _, arrives := range []bool{true, false} {
+		k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1")
+		id := k.trigger()
+		k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
+		k.roster = append(k.roster, Member{Name: "m2", Incarnation: 1})
+		k.depose()
+		k.open("m1")
+		k.passing(time.Second, "m1")
+		k.elapsed(id, 0, 1)
+		k.wantSlot(id, 0, orrery.StateBackoff, 1, "m1")
+		if arrives {
+			k.open("m2")
+			k.wantSlot(id, 0, orrery.StateRunning, 2, "m2")
+		} else {
+			k.passing(2*time.Second, "m1")
+			k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
+		}
+	}
+}
+
 func TestARetryOnTheSameMemberDoesNotWaitForOneThatFailed(t *testing.T) {
 	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetrySame}}, "m1")
 	id := k.trigger()

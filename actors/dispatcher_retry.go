@@ -154,10 +154,26 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 	case d.stays(r):
 		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member != before })
 		one.Targets = orrery.TargetsAll
+	case job.Retry.Node == orrery.RetryDifferent && d.expectsOther(p, before):
+		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member == before })
 	case job.Retry.Node == orrery.RetryDifferent:
 		avoid = append(avoid, before)
 	}
 	return one.Choose(matching, uint64(r.execution)<<16|uint64(r.slot), avoid...)
+}
+
+// expectsOther reports whether this leader is new, and a member with the right tags, other than the given one, is alive
+// but has not opened its session yet.
+func (d *Dispatcher) expectsOther(p orrery.Placement, than string) bool {
+	if d.env.Boot()-d.ledAt >= freshBeats*d.config.HeartbeatEvery {
+		return false
+	}
+	for _, m := range d.members {
+		if m.name != than && m.known && !m.confirmed && m.roster.Status == MemberAlive && p.Matches(m.roster.Tags) {
+			return true
+		}
+	}
+	return false
 }
 
 // stays reports whether a slot's next attempt runs on the previous attempt's member: it is pinned
