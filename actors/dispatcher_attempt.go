@@ -182,7 +182,7 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			} else {
 				d.sweep(store.TurnOf(e.GetRank(), execution))
 			}
-		case store.EventExecutionClosed, store.EventSkipped:
+		case store.EventExecutionClosed, store.EventSkipped, store.EventLeftLine:
 			delete(d.unplaced.checkAt, execution)
 			d.forgetRetries(execution)
 			d.leaveLine(execution)

@@ -349,9 +349,6 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 				d.wanted[id] = true
 			}
 		}
-		if _, lined := d.lines.waiting[id]; lined && a.grant == nil { // reported as unplaced, it may now wait behind other catch-up runs
-			d.wanted[id] = true
-		}
 		if d.ready.placed[id] {
 			delete(d.ready.placed, id)
 			if again {

@@ -334,3 +334,24 @@ func BenchmarkBesideALongLine(b *testing.B) {
 		})
 	}
 }
+
+// It would otherwise be offered the resource, which then stays idle until the next tick.
+func TestARunOfABackfillThatMakesWayLeavesItsLine(t *testing.T) {
+	k := yard(t, amounts{"db": 1}) // it has no members
+	k.put(orrery.Job{Schedule: "@daily", Overlap: orrery.OverlapSkip, Uses: amounts{"db": 1}})
+	def, _ := k.state.InForce("job")
+	yesterday := int32(orrery.DateOf(k.wall, time.UTC) - 1)
+	plan, err := store.PlanBackfill([]*store.Definition{def}, &orrerypb.StartBackfillRequest{Names: []string{"job"}, FromDate: yesterday, ToDate: yesterday}, k.wall)
+	if err != nil {
+		t.Fatal(err)
+	}
+	k.apply(&orrerypb.Command{Revision: k.state.Catalog().Revision(), Body: &orrerypb.Command_StartBackfill{StartBackfill: plan}})
+	k.settle()
+	if len(k.d.lines.waiting) != 1 {
+		t.Fatalf("in line: %v, want the run of the backfill", k.d.lines.waiting)
+	}
+	id := k.trigger()
+	if _, waits := k.d.lines.waiting[id]; !waits || len(k.d.lines.waiting) != 1 {
+		t.Errorf("in line: %v, want only execution %d", k.d.lines.waiting, id)
+	}
+}

@@ -314,6 +314,7 @@ var interests = map[string][]string{
 	store.EventExecutionCreated:    {SchedulerName}, // its deadlines
 	store.EventBackoffSet:          {SchedulerName},
 	store.EventExecutionReady:      {DispatcherName},
+	store.EventLeftLine:            {DispatcherName},
 	store.EventExecutionClosed:     {DispatcherName, NotifierName},
 	store.EventCancelling:          {DispatcherName},
 	store.EventAttemptAssigned:     {DispatcherName, NotifierName},

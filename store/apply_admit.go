@@ -57,11 +57,19 @@ func (c *transaction) makeWay(j *job, lane string) {
 	}
 	for _, id := range slices.Backward(openIDs(c.t, j.Uid)) {
 		if x := c.execution(id); x.Backfill != 0 && x.Ready {
-			x.Ready, x.Reason = false, ""
-			c.save(x)
+			c.holdBack(x)
 			return
 		}
 	}
+}
+
+// holdBack puts an execution that has no member in its lane.
+func (c *transaction) holdBack(x *execution) {
+	if x.Ready && len(x.def.Job.Uses) > 0 {
+		c.emitExecution(x, &orrerypb.Event{Kind: EventLeftLine})
+	}
+	x.Ready, x.Reason = false, ""
+	c.save(x)
 }
 
 // onlyBackfillsAhead reports whether nothing but backfills occupies a job or waits for its turn.
@@ -259,8 +267,8 @@ func (c *transaction) miss(j *job, x *execution, blocker uint64) {
 		}
 	}
 	if slices.Contains(stay, x) {
-		x.Cause, x.Ready, x.Reason = uint32(orrery.CauseCatchUp), false, ""
-		c.save(x)
+		x.Cause = uint32(orrery.CauseCatchUp)
+		c.holdBack(x)
 	}
 	j.blocked, j.noMember = false, true
 	c.release(j)

@@ -318,6 +318,7 @@ const (
 
 	EventExecutionCreated = "execution_created" // execution, due, date, parent, root
 	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank, lined
+	EventLeftLine         = "left_line"         // it waited for resources, and waits for another execution of its job again
 	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
 	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause, lined
 	EventCancelling       = "cancelling"        // no further attempts: reason
