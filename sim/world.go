@@ -260,7 +260,7 @@ func (w *World) chance(name string) *rand.Rand {
 }
 
 // buggify is rarely true, but often enough to occur in a run of minutes. In a swarm, the seed
-// decides how often for each choice: some never happen, some nearly always.
+// decides how often for each choice: some never happen, and some are frequent until the heal.
 func (w *World) buggify(what string) bool {
 	return netsim.PPM(w.chance("buggify/"+what), w.probabilityOf(what))
 }
@@ -275,6 +275,9 @@ func (w *World) probabilityOf(what string) uint32 {
 		among := [...]uint32{0, 0, 10_000, usual, 300_000}
 		ppm = among[netsim.Below(w.stream("often/"+what), uint64(len(among)))]
 		w.rarePPM[what] = ppm
+	}
+	if w.nemesis.Stopped() { // a frequent choice is a fault: ten in a row would keep the cluster from calming down
+		return min(ppm, usual)
 	}
 	return ppm
 }
