@@ -157,10 +157,10 @@ func (j *judge) moved(job *job, p *promise.Process) bool {
 			there := j.reachable[o.Member].without(j.off[o.Member]).cover(o.Started, p.Started)
 			return o.Member != p.Member && !j.divided && there && j.absence([]string{o.Member}, o.Started, p.Started) == 0
 		}
-		alone := len(job.on) < 2 || job.Everywhere || job.places() > 1 || j.absence(job.on, o.Started, p.Started) > 0 ||
+		return job.RetryOn == scenario.RetryOnDifferent && o.Member == p.Member && !job.Everywhere && job.places() == 1 &&
 			slices.ContainsFunc(job.on, func(m string) bool {
-				return j.off[m].touch(o.Started, p.Started) || j.former && job.lackingOn[m].touch(o.Started, p.Started)
+				there := j.reachable[m].after(settle).without(j.off[m]).cover(o.Started, p.Started)
+				return m != o.Member && there && !(j.former && job.lackingOn[m].touch(o.Started, p.Started))
 			})
-		return job.RetryOn == scenario.RetryOnDifferent && o.Member == p.Member && !alone
 	})
 }

@@ -260,13 +260,17 @@ func (w *timekeeping) undone(j *job, d *decision) {
 	}
 }
 
-// early checks that a decision was not made before its last due time. A ping may make it a minute early.
-func (w *timekeeping) early(j *job, d *decision, last int64) {
-	due, allowed := w.wall(last), w.skew
+// lead returns how long before its due time a decision may be made. A ping may make it a minute early.
+func (w *timekeeping) lead(d *decision) time.Duration {
 	if d.version != nil && d.version.def.Elsewhere() {
-		allowed += time.Minute
+		return w.skew + time.Minute
 	}
-	if due-d.at > allowed && !w.unknowable.touch(d.at, d.at) {
+	return w.skew
+}
+
+// early checks that a decision was not made before its last due time.
+func (w *timekeeping) early(j *job, d *decision, last int64) {
+	if due := w.wall(last); due-d.at > w.lead(d) && !w.unknowable.touch(d.at, d.at) {
 		w.violation(d.at, "%s was decided for %s at %s, %v before it was due, although most clocks were correct",
 			j.name, moment(due), moment(d.at), due-d.at)
 	}
@@ -285,7 +289,7 @@ func (w *timekeeping) walk(v *version, end time.Duration, held spans, paused boo
 		if due == 0 || at+w.late >= end {
 			return
 		}
-		for len(decisions) > 0 && decisions[0].at < at-w.skew {
+		for len(decisions) > 0 && decisions[0].at < at-w.lead(decisions[0]) {
 			decisions = decisions[1:]
 		}
 		by := held.calm(at, w.late)
