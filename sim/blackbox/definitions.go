@@ -206,5 +206,5 @@ func (j *job) coveredBy(e edition) bool {
 
 // coversMember selects the pauses of a member.
 func coversMember(m promise.Member) func(edition) bool {
-	return func(e edition) bool { return len(e.Members) > 0 && (&job{Job: scenario.Job{On: e.Members}}).matches(m) }
+	return func(e edition) bool { return len(e.Members) > 0 && hasTags(m, e.Members) }
 }

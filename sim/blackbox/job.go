@@ -29,7 +29,8 @@ type job struct {
 	today     spans            // likewise, without backfills
 	past      spans            // when a run of a backfill was open
 	lacking   spans            // when it may lack a resource of the cluster
-	lackingOn map[string]spans // likewise, by member
+	lackingOn map[string]spans // likewise, by member; it includes barredOn
+	barredOn  map[string]spans // by member: when it may not run there at all
 	doubtful  time.Duration    // until when an execution may be open of which nobody saw a process
 }
 
@@ -40,7 +41,7 @@ func jobsOf(s *scenario.Scenario, h *promise.History, es editions, zone func(str
 		for _, name := range text.Names() {
 			j := &job{Job: text, name: name, zone: zone(text.Zone)}
 			for _, m := range h.Members {
-				if j.matches(m) && j.fits(m, es) && j.inScope(m, es) && !j.Elsewhere {
+				if hasTags(m, j.On) && j.fits(m, es) && j.inScope(m, es) && !j.Elsewhere {
 					j.on = append(j.on, m.Name)
 				}
 			}
@@ -83,9 +84,9 @@ func withCompat(j scenario.Job, cluster scenario.Cluster) scenario.Job {
 	return j
 }
 
-// matches reports whether a member has all tags that the job asks for.
-func (j *job) matches(m promise.Member) bool {
-	return !slices.ContainsFunc(j.On, func(p scenario.Place) bool {
+// hasTags reports whether a member has all of some tags.
+func hasTags(m promise.Member, tags []scenario.Place) bool {
+	return !slices.ContainsFunc(tags, func(p scenario.Place) bool {
 		return m.Tags[p.Key] != p.Value && (p.Key != "server" || p.Value != fmt.Sprint(m.Server))
 	})
 }

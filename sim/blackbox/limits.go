@@ -90,9 +90,9 @@ func (j *judge) tooLate(job *job, p *promise.Process) {
 	case job.Misfire == scenario.MisfireSkip && !job.held.touch(p.Due, p.Due):
 		made = 0
 	}
-	missed := 0
+	missed, paused := 0, join(slices.Concat(job.held, j.paused))
 	for _, due := range job.dues {
-		late, undecided := due+2*j.misfireAfter()+3*time.Second, due > p.Due && job.held.cover(due, p.Started)
+		late, undecided := due+2*j.misfireAfter()+3*time.Second, due > p.Due && paused.cover(due, p.Started)
 		if due >= p.Due && p.Started > late && !job.begunBy(due, late) && !job.dropped.touch(due, due) && !undecided {
 			missed++
 		}
@@ -154,13 +154,12 @@ func (j *judge) moved(job *job, p *promise.Process) bool {
 			return false
 		}
 		if job.RetryOn == scenario.RetryOnSame {
-			there := j.reachable[o.Member].without(j.off[o.Member]).cover(o.Started, p.Started)
+			there := j.reachable[o.Member].without(j.off[o.Member]).without(job.barredOn[o.Member]).cover(o.Started, p.Started)
 			return o.Member != p.Member && !j.divided && there && j.absence([]string{o.Member}, o.Started, p.Started) == 0
 		}
 		return job.RetryOn == scenario.RetryOnDifferent && o.Member == p.Member && !job.Everywhere && job.places() == 1 &&
 			slices.ContainsFunc(job.on, func(m string) bool {
-				there := j.reachable[m].after(settle).without(j.off[m]).cover(o.Started, p.Started)
-				return m != o.Member && there && !(j.former && job.lackingOn[m].touch(o.Started, p.Started))
+				return m != o.Member && j.reachable[m].after(settle).without(j.off[m]).without(job.barredOn[m]).cover(o.Started, p.Started)
 			})
 	})
 }

@@ -240,10 +240,9 @@ func (o *owner) gaps(job string, c scenario.Claim) {
 }
 
 func (o *owner) on(jobs jobNames, tags []scenario.Place) {
-	wanted := &job{Job: scenario.Job{On: tags}}
 	fits := map[string]bool{}
 	for _, m := range o.history.Members {
-		fits[m.Name] = wanted.matches(m)
+		fits[m.Name] = hasTags(m, tags)
 	}
 	for _, p := range o.processes {
 		if jobs[p.Job] {

@@ -84,7 +84,7 @@ func (j *judge) contested(name string, capacity int, member string) spans {
 // contest returns when a job may lack a resource of the cluster, and by member when it may lack one there.
 func (j *judge) contest(job *job) (cluster spans, members map[string]spans) {
 	if !j.usesResources {
-		return nil, nil
+		return nil, job.barredOn
 	}
 	members, local := map[string]spans{}, false
 	for _, use := range job.Uses {
@@ -109,6 +109,9 @@ func (j *judge) contest(job *job) (cluster spans, members map[string]spans) {
 		if job.Everywhere && job.Uses != nil && slices.Contains(job.on, m.Name) { // it needs all members at once
 			cluster = join(append(cluster, members[m.Name]...))
 		}
+	}
+	for m, barred := range job.barredOn {
+		members[m] = join(slices.Concat(members[m], barred))
 	}
 	return cluster, members
 }

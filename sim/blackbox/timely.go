@@ -34,15 +34,15 @@ func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone 
 	for _, job := range j.jobs {
 		job.occupied = j.occupied(job, func(*promise.Process) bool { return true })
 		job.today = j.occupied(job, func(p *promise.Process) bool { return !j.ofBackfill(p) })
+		job.barredOn = j.barred(job)
 		job.lacking, job.lackingOn = j.contest(job)
-		j.excludeFormer(job)
 		job.past = join(j.executions(job, j.ofBackfill))
 		j.limits(job)
 		for _, other := range j.jobs {
 			j.turns(job, other)
 		}
-		if job.Elsewhere || len(j.editions.scope(job.Scope)) > 1 {
-			continue // no member runs it, or not always the same ones
+		if job.Elsewhere {
+			continue
 		}
 		for _, w := range append(j.workOf(job), j.retried(job)...) {
 			j.expect(job, w)
@@ -190,19 +190,6 @@ func (j *judge) doubt(job *job, at, away time.Duration) {
 		job.doubtful = j.works.clock(min(at+away, j.history.End), j.limit+settle)
 	default:
 		job.doubtful = j.works.clock(at, j.limit+j.lostAfter()+settle)
-	}
-}
-
-// excludeFormer keeps a job with parameters from each member until that is upgraded.
-func (j *judge) excludeFormer(job *job) {
-	if job.Params == nil || !j.former {
-		return
-	}
-	if job.lackingOn == nil {
-		job.lackingOn = map[string]spans{}
-	}
-	for _, m := range job.on {
-		job.lackingOn[m] = join(append(job.lackingOn[m], span{0, min(j.history.Upgraded(m), forever-settle) + settle}))
 	}
 }
 

@@ -241,6 +241,9 @@ func (t *checker) checkRetention() {
 	bytes := int64(0)
 	for _, id := range t.Retained {
 		x := t.ledger().byID[id]
+		if x != nil {
+			x = x.lastOfSkips()
+		}
 		if x == nil || !x.closed.happened() || x.closed.at >= swept {
 			continue
 		}
@@ -254,4 +257,15 @@ func (t *checker) checkRetention() {
 	if bytes > cfg.HistoryMaxBytes {
 		t.violation(t.End, "the history had at least %d bytes of executions that ended before %s; history_max_bytes is %d", bytes, moment(swept), cfg.HistoryMaxBytes)
 	}
+}
+
+// lastOfSkips returns the last execution that may share its record with x: skips in a row do, if they have one reason.
+func (x *execution) lastOfSkips() *execution {
+	for _, next := range x.job.executions[slices.Index(x.job.executions, x)+1:] {
+		if x.outcome != orrery.OutcomeSkipped || next.outcome != x.outcome || next.reason != x.reason {
+			break
+		}
+		x = next
+	}
+	return x
 }
