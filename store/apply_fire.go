@@ -102,7 +102,6 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 		if c.tooLate(x) && !x.Elsewhere {
 			c.emitCreated(x)
 			c.skipLate(x)
-			c.checkSoon(j, x.Date)
 			continue
 		}
 		if c.admit(j, x, members) {

@@ -74,7 +74,13 @@ func withEnd(ends []uint32, x *execution) []uint32 {
 // recordEnd remembers how a job ended on a date, and releases the runs that waited for that. The
 // dates furthest from today are forgotten first, so a backfill or a mistyped year displaces nothing.
 func (c *transaction) recordEnd(j *job, x *execution) {
-	if x.Date == 0 || x.Outcome == uint32(orrery.OutcomeSkipped) || j.Deleted {
+	if x.Date == 0 || j.Deleted {
+		return
+	}
+	if x.Outcome != uint32(orrery.OutcomeSucceeded) || j.Finish != nil { // a skip may end the hope to make up for a failure
+		c.checkSoon(j, x.Date)
+	}
+	if x.Outcome == uint32(orrery.OutcomeSkipped) {
 		return
 	}
 	waiters, kept := linkedIDs(c.t, j.Name, edgeWaits), fewDatesKept
@@ -90,9 +96,6 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 		}
 	}
 	c.saveJob(j)
-	if x.Outcome != uint32(orrery.OutcomeSucceeded) || j.Finish != nil {
-		c.checkSoon(j, x.Date)
-	}
 	if c.s.knobs["never-release"] {
 		return
 	}
