@@ -61,8 +61,12 @@ func EndOn(ends []uint32, date orrery.Date) orrery.Outcome {
 	return orrery.OutcomeNone
 }
 
-// withEnd sets the end of an execution's date.
+// withEnd sets the end of an execution's date. A run that is dropped because its ephemeral job has succeeded does not
+// undo that success.
 func withEnd(ends []uint32, x *execution) []uint32 {
+	if x.Reason == string(orrery.ReasonOver) {
+		return ends
+	}
 	i, found := findEnd(ends, orrery.Date(x.Date))
 	if !found {
 		ends = slices.Insert(ends, i, 0)

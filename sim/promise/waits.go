@@ -94,7 +94,7 @@ func (l *ledger) named(name string, p point) *version {
 // backfill, only its executions do.
 func (j *job) endOn(date orrery.Date, p point, b *backfill) (last *execution) {
 	for _, x := range j.executions {
-		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
+		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && x.reason != "over" && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
 			last = x
 		}
 	}
