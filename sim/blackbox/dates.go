@@ -82,8 +82,10 @@ func (j *judge) afterWaits(job *job, all []work) (released []work) {
 		w.is = func(p *promise.Process) bool {
 			return is(p) || !w.backfill && p.Date.String() == w.date && p.Started >= w.since && slices.Contains(w.on, p.Member)
 		}
-		fired := !w.scheduled || j.works.without(j.paused).without(job.held).cover(due-spare, due+j.limit)
-		if w.at == due || w.at < forever && fired && !j.timeWrong(due-settle, w.at) {
+		firing := j.works.without(j.paused).without(job.held)
+		fired := !w.scheduled || firing.cover(due-spare, due+j.limit)
+		sameDate := fired || job.dateOf(j.history.Start.Add(min(firing.clock(due, j.limit), j.history.End))) == w.date // of the run that catches up
+		if w.at == due && sameDate || w.at < forever && fired && !j.timeWrong(due-settle, w.at) {
 			released = append(released, w)
 		}
 	}

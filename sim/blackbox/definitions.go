@@ -83,7 +83,7 @@ func confirmed(r *promise.Request) time.Duration {
 func (es editions) entries(names []string, at time.Duration) (all []string, known bool) {
 	for _, name := range names {
 		named := func(e edition) bool { return e.Kind == scenario.KindCalendar && e.Name == name }
-		if i := slices.IndexFunc(es, func(e edition) bool { return named(e) && e.sure.from <= at && at+spare < e.sure.to }); i >= 0 {
+		if i := slices.IndexFunc(es, func(e edition) bool { return named(e) && e.sure.from <= at-spare && at+spare < e.sure.to }); i >= 0 {
 			all = append(all, es[i].Dates...)
 		} else if slices.ContainsFunc(es, named) {
 			return nil, false

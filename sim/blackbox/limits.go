@@ -83,6 +83,9 @@ func (j *judge) tooLate(job *job, p *promise.Process) {
 	if job.Everywhere && j.full[p.Member].touch(p.Due, p.Started) || len(job.WaitsFor) > 0 || job.lacking.touch(p.Due, p.Started) {
 		return // it may have been fired in time, and waited for a slot of its member, for other jobs or for resources
 	}
+	if job.StartDeadline > 0 && !j.free(job.on, 1, job.lackingOn).cover(p.Due, p.Started) {
+		return // it waits for a member until then, whatever its misfire policy
+	}
 	made := 1
 	switch {
 	case job.Misfire == scenario.MisfireAll, job.all.touch(p.Due, p.Started):
@@ -154,12 +157,12 @@ func (j *judge) moved(job *job, p *promise.Process) bool {
 			return false
 		}
 		if job.RetryOn == scenario.RetryOnSame {
-			there := j.reachable[o.Member].without(j.off[o.Member]).without(job.barredOn[o.Member]).cover(o.Started, p.Started)
+			there := j.reachable[o.Member].without(j.excluded(job, o.Member)).cover(o.Started, p.Started)
 			return o.Member != p.Member && !j.divided && there && j.absence([]string{o.Member}, o.Started, p.Started) == 0
 		}
 		return job.RetryOn == scenario.RetryOnDifferent && o.Member == p.Member && !job.Everywhere && job.places() == 1 &&
 			slices.ContainsFunc(job.on, func(m string) bool {
-				return m != o.Member && j.reachable[m].after(settle).without(j.off[m]).without(job.barredOn[m]).cover(o.Started, p.Started)
+				return m != o.Member && j.reachable[m].after(settle).without(j.excluded(job, m)).cover(o.Started, p.Started)
 			})
 	})
 }

@@ -107,7 +107,7 @@ func (j *judge) contest(job *job) (cluster spans, members map[string]spans) {
 			members[m.Name] = join(append(members[m.Name], j.contested(name, has(m, name), m.Name)...))
 		}
 		if job.Everywhere && job.Uses != nil && slices.Contains(job.on, m.Name) { // it needs all members at once
-			cluster = join(append(cluster, members[m.Name]...))
+			cluster = join(slices.Concat(cluster, members[m.Name], j.full[m.Name]))
 		}
 	}
 	for m, barred := range job.barredOn {

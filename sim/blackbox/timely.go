@@ -52,7 +52,7 @@ func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone 
 }
 
 func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location) *judge {
-	j := &judge{cluster: watch(h), history: h, settings: s.Cluster, limit: cmp.Or(limit, usual), paused: pauses(h), cancels: cancels(h)}
+	j := &judge{cluster: watch(h, s.Cluster.Heartbeat), history: h, settings: s.Cluster, limit: cmp.Or(limit, usual), paused: pauses(h), cancels: cancels(h)}
 	j.former = h.Upgrade || slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Upgrade })
 	j.divided = slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Rekey })
 	local := func(name string) *time.Location { return zone(cmp.Or(name, s.Zone)) }
@@ -105,11 +105,11 @@ type work struct {
 
 // expect judges whether some work started in time.
 func (j *judge) expect(job *job, w work) {
-	if job.Everywhere && w.scheduled && (!j.reachable[w.on[0]].after(settle).touch(w.at, w.at) || j.off[w.on[0]].touch(w.at-spare, w.at+spare)) {
+	if job.Everywhere && w.scheduled && (!j.reachable[w.on[0]].after(settle).touch(w.at, w.at) || j.excluded(job, w.on[0]).touch(w.at-spare, w.at+spare)) {
 		j.doubt(job, w.at, j.absence(w.on, w.at, w.at))
 		return // it runs on the members that are there
 	}
-	if job.Everywhere && w.scheduled && j.lossy.touch(w.at-fresh, w.at) && job.leftOutOnce(w.on[0], w.at) {
+	if job.Everywhere && w.scheduled && j.lossy.touch(w.at-j.fresh, w.at) && job.leftOutOnce(w.on[0], w.at) {
 		return // a member that has just missed three heartbeats is not there
 	}
 	if w.scheduled && j.timeWrong(w.at-settle-spare, w.at) {
@@ -181,6 +181,11 @@ func (j *judge) expect(job *job, w work) {
 	}
 }
 
+// excluded returns when a member may get no work of a job, although it is there.
+func (j *judge) excluded(job *job, member string) spans {
+	return join(slices.Concat(j.off[member], job.barredOn[member]))
+}
+
 // doubt records that an execution may have gone to a member that was away for a while. It stays open until that member
 // is lost or, if the job waits for it, back.
 func (j *judge) doubt(job *job, at, away time.Duration) {
@@ -200,7 +205,7 @@ func (j *judge) breach(at time.Duration, format string, args ...any) {
 // switchedOff reports whether a member that may have been given some work lost its power meanwhile.
 func (j *judge) switchedOff(members []string, from, to time.Duration) bool {
 	return slices.ContainsFunc(j.history.Crashes, func(c promise.Crash) bool {
-		return c.PowerLost && from-fresh <= c.At && c.At <= to && slices.Contains(members, c.Member)
+		return c.PowerLost && from-j.fresh <= c.At && c.At <= to && slices.Contains(members, c.Member)
 	})
 }
 

@@ -129,8 +129,8 @@ func (j *judge) retried(job *job) (all []work) {
 		} else if job.RetryOn == scenario.RetryOnDifferent {
 			w.on = others
 		}
-		if len(w.on) == 1 && (j.off[w.on[0]].touch(p.Ended, w.at+j.limit) || j.divided && !j.reachable[p.Member].cover(p.Ended, w.at)) {
-			continue // it waits only for a while for a member that is paused, or has another secret
+		if len(w.on) == 1 && (j.excluded(job, w.on[0]).touch(p.Ended, w.at+j.limit) || j.divided && !j.reachable[p.Member].cover(p.Ended, w.at)) {
+			continue // it waits only for a while for a member that is excluded, or has another secret
 		}
 		w.is = func(next *promise.Process) bool {
 			return next.Attempt.Execution == p.Attempt.Execution && next.Attempt.Slot == p.Attempt.Slot && next.Attempt.N > p.Attempt.N
