@@ -403,7 +403,9 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 		slot.Member, slot.Fence = former.Member, former.Fence
 	}
 	if !hasStarted(x) {
-		x.StartedNs, x.Watch = 0, nil
+		if x.StartedNs = 0; !x.Watch.GetSlow() { // a report stands until the execution ends
+			x.Watch = nil
+		}
 	}
 	slot.State = uint32(orrery.StateBackoff)
 	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, 0, c.s.term

@@ -239,9 +239,9 @@ func makesUp(j *job, d *orrerypb.Decision) bool {
 }
 
 // watch sets how long a starting execution may run until it is slow, if that is known and
-// wanted.
+// wanted. One that starts again after its attempt was withdrawn is not reported twice.
 func (c *transaction) watch(x *execution) {
-	if !c.raisedTo(versionNews) {
+	if !c.raisedTo(versionNews) || x.Watch.GetSlow() {
 		return
 	}
 	notify := x.def.Job.Notify
