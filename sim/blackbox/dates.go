@@ -34,7 +34,7 @@ func (j *judge) backfills(job *job) (all []work) {
 			then, knownThen := j.editions.runs(&c, job.Days, job.ForDate, t, r.Answered)
 			return runs && known && then && knownThen
 		}) {
-			if at := due.Sub(start); job.StartsAt == 0 || at >= job.StartsAt {
+			if at := due.Sub(start); (job.StartsAt == 0 || at >= job.StartsAt) && at < cmp.Or(job.Expires, forever) {
 				all = append(all, work{
 					what: fmt.Sprintf("the backfill for %s", due.Format(time.DateTime)), at: r.Answered, on: job.on, date: job.dateOf(due), backfill: true,
 					is: func(p *promise.Process) bool {
