@@ -84,7 +84,7 @@ func (j *judge) tooLate(job *job, p *promise.Process) {
 		return // it may have been fired in time, and waited for a slot of its member, for other jobs or for resources
 	}
 	if job.StartDeadline > 0 && !j.free(job.on, 1, job.lackingOn).cover(p.Due, p.Started) {
-		return // it waits for a member until then, whatever its misfire policy
+		return // the misfire policy does not apply while it waits for a member
 	}
 	made := 1
 	switch {
