@@ -100,6 +100,7 @@ type memberClock struct {
 	wall   time.Time     // the wall clock at the last heartbeat
 	at     time.Duration // when that arrived, by Boot
 	uptime time.Duration // the machine's uptime
+	delay  time.Duration // how long that heartbeat may have traveled, if the link is slow; else 0
 
 	agreed bool // it has matched the cluster's time, so it is synchronized
 }
@@ -108,7 +109,9 @@ type memberClock struct {
 // stay full, and too short for the clocks to drift.
 const clockWindow = 30 * time.Second
 
-func (c *memberClock) observe(h *orrerypb.Heartbeat, boot time.Duration) {
+// observe reads the clock from a heartbeat that arrived at boot. On a fast link, the heartbeat before it has been
+// granted by the time it is sent.
+func (c *memberClock) observe(h *orrerypb.Heartbeat, boot, every time.Duration) {
 	offset := boot - time.Duration(h.GetSentNs())
 	switch {
 	case !c.known:
@@ -118,6 +121,9 @@ func (c *memberClock) observe(h *orrerypb.Heartbeat, boot time.Duration) {
 	}
 	c.minOffset = min(c.minOffset, offset)
 	c.wall, c.at, c.uptime = wire.Time(h.GetWallNs()).Add(offset-min(c.minOffset, c.prevMinOffset)), boot, time.Duration(h.GetSentNs())
+	if c.delay = sinceGranted(h); c.delay < every+minOffsetChange {
+		c.delay = 0
+	}
 }
 
 // reading is what a clock shows now.
@@ -211,12 +217,13 @@ func (d *Dispatcher) followClocks() {
 
 // medianOffset returns how far the median is ahead of the time, or 0 if the time lies between the two
 // middle clocks. A silent member counts as agreeing until it is lost, so only a majority of all
-// members changes the time. It records which clocks agree.
+// members changes the time. A clock is behind only by what a slow link cannot explain. It records which clocks agree.
 func (d *Dispatcher) medianOffset() time.Duration {
 	now, clocks := d.clock.now(), d.clocks()
 	common, most := agreement(clocks, d.config.MaxClockSkew)
 	var off []time.Duration
 	for _, r := range clocks {
+		r.at = r.at.Add(max(0, min(r.clock.delay, now.Sub(r.at))))
 		switch {
 		case r.at.Sub(now).Abs() <= d.config.MaxClockSkew:
 			r.clock.agreed = true

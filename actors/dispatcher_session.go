@@ -210,7 +210,7 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	m.capacity, m.executors = int(h.GetSlots())*processCost, h.GetExecutors()
 	m.server, m.applyVersion, m.bootID = h.GetServer(), h.GetApplyVersion(), h.GetBoot()
 	d.reported(m, h)
-	m.clock.observe(h, now)
+	m.clock.observe(h, now, d.config.HeartbeatEvery)
 	d.adoptTime(h)
 	if h.GetSession() != 0 {
 		d.confirm(m)
