@@ -169,7 +169,10 @@ func (q query) promise(j *orrerypb.JobState, def *Definition, now time.Time) *or
 		return q.promiseAfter(j, def, at, now)
 	case was.DueNs != 0 && was.DueNs <= at:
 		root, due := q.firstDue(def, wire.Time(was.DueNs-1))
-		if due.UnixNano() == was.DueNs || root != nil && loadJob(q.t, root.Record.Uid).LastDecidedNs >= was.DueNs {
+		if due.UnixNano() == was.DueNs { // an edit may have changed the last due time
+			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: root.lastDate(def.Job.FinishAfter(due, q.s.Config()))}
+		}
+		if root != nil && loadJob(q.t, root.Record.Uid).LastDecidedNs >= was.DueNs {
 			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: was.Date}
 		}
 	}
@@ -187,7 +190,7 @@ func (q query) promiseAfter(j *orrerypb.JobState, def *Definition, after int64, 
 			break
 		}
 		if by.After(now) {
-			p.DueNs, p.Date = wire.Nanos(due), int32(root.Schedule.DateOf(root.Schedule.Prev(by.Add(-1))))
+			p.DueNs, p.Date = wire.Nanos(due), root.lastDate(by)
 			break
 		}
 		from = wire.Nanos(by) - 1
@@ -223,6 +226,11 @@ func (d *Definition) nextDue(after time.Time) time.Time {
 		return time.Time{}
 	}
 	return d.Schedule.Next(after)
+}
+
+// lastDate returns the date of the job's last due time before the given one.
+func (d *Definition) lastDate(before time.Time) int32 {
+	return int32(d.Schedule.DateOf(d.Schedule.Prev(before.Add(-1))))
 }
 
 // jobNamed returns a job that exists, and its state.

@@ -92,12 +92,15 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs || !c.mayMove(j, moved) {
 			continue
 		}
+		revised := len(j.def.calendars) > 0 && j.Revision != c.meta.Revision // later due times may have moved
 		if c.setHead(j, moved.NextNs); moved.NextNs != moved.DueNs {
 			j.MovedNs = moved.NextNs
 			c.emitJob(j, &orrerypb.Event{Kind: EventDueMoved, DueNs: moved.DueNs, NextNs: moved.NextNs})
-			c.checkSoon(j, 0)
 		} else {
 			c.hold(j, moved.PausedBy, moved.PausedUntilNs)
+		}
+		if revised || moved.NextNs != moved.DueNs {
+			c.checkSoon(j, 0)
 		}
 		c.saveJob(j)
 		answer.Changed = true
