@@ -38,6 +38,9 @@ func (a *API) startBackfill(c *call, q dryRunParams) error {
 	if err != nil {
 		return err
 	}
+	if !q.DryRun && done.GetAnswer().GetExecution() == 0 {
+		return errKeyReused
+	}
 	var jobs []api.BackfillJob
 	id := api.FormatID(done.GetAnswer().GetExecution())
 	for _, j := range plan.GetJobs() {

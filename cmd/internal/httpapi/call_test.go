@@ -170,8 +170,12 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 func TestAKeyOfAnotherKindOfRequestIsAConflict(t *testing.T) {
 	m := newWorld(t).a
 	m.ask("POST", "/v1/jobs", job("x", "true"), "Idempotency-Key: k").want(201, "")
-	for _, path := range []string{"/v1/jobs/x/bookings", "/v1/executions/1/retry"} {
-		m.ask("POST", path, "", "Idempotency-Key: k").want(409, "already used for a different request")
+	for path, body := range map[string]string{
+		"/v1/jobs/x/bookings":    "",
+		"/v1/executions/1/retry": "",
+		"/v1/backfills":          `{"jobs": ["x"], "from": "2020-01-01", "to": "2020-01-02"}`,
+	} {
+		m.ask("POST", path, body, "Idempotency-Key: k").want(409, "already used for a different request")
 	}
 }
 

@@ -33,14 +33,11 @@ func (a *API) writeJob(c *call, q writeJobParams) error {
 		return errWritesPaused
 	}
 	job, tally, source, err := c.jobOfBody(k)
-	if err != nil && job.Name == "" {
-		return err
-	} else if err != nil { // it may have been valid at the first try
-		done, err := c.submitUnless(err, nil)
-		if err != nil {
-			return err
+	if err != nil {
+		if first := c.earlierThan(err); first != nil && job.Name != "" { // it was valid at the first try
+			return c.showCreated(first, wire.FromJob(job))
 		}
-		return c.showCreated(done, wire.FromJob(job))
+		return err
 	}
 	cond, err := c.condition(job.Name)
 	if err != nil {

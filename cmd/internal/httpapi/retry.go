@@ -32,16 +32,25 @@ func (c *call) earlier(part string) *orrerypb.Answer {
 	return nil
 }
 
+// earlierThan returns the response to an earlier try of a request that is rejected now, or nil.
+func (c *call) earlierThan(rejection error) *orrerypb.Response {
+	if orrery.CodeOf(rejection) == orrery.Unavailable { // there is nobody to ask
+		return nil
+	}
+	if answer := c.earlier(""); answer != nil {
+		return &orrerypb.Response{Answer: answer}
+	}
+	return nil
+}
+
 // submitUnless is submit, unless the handler has a rejection. Then nothing is written, and it returns the answer to an
 // earlier try or else the rejection.
 func (c *call) submitUnless(rejection error, body *orrerypb.Request) (*orrerypb.Response, error) {
 	if rejection == nil {
 		return c.submit("", body)
 	}
-	if orrery.CodeOf(rejection) != orrery.Unavailable { // otherwise there is nobody to ask
-		if answer := c.earlier(""); answer != nil {
-			return &orrerypb.Response{Answer: answer}, nil
-		}
+	if first := c.earlierThan(rejection); first != nil {
+		return first, nil
 	}
 	return nil, rejection
 }
