@@ -162,7 +162,11 @@ func (w *World) setUp() {
 func (c *client) askInTurn(plain, newer []*orrerypb.Request) {
 	switch w := c.world; {
 	case len(plain) > 0:
-		c.ask(plain[0], script.Patience, func(*orrerypb.Response) { c.askInTurn(plain[1:], newer) })
+		patience := script.Patience
+		if plain[0].GetConfig() != nil {
+			patience += w.scenario.Lasts // the promises depend on the settings
+		}
+		c.ask(plain[0], patience, func(*orrerypb.Response) { c.askInTurn(plain[1:], newer) })
 	case len(newer) == 0 || w.nemesis.Stopped():
 	case w.replica.Meta().GetVersion() >= store.NeedsVersion(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{}}):
 		c.askInTurn(newer, nil)

@@ -261,14 +261,20 @@ func (c *conditions) connected(some, others []string, n int) bool {
 	return false
 }
 
+// mildOffset is how far a clock may be off and still count as correct.
+const mildOffset = time.Second
+
 // wrongClocks reports whether most servers, or most members, have a wrong clock, so that the time is unknown.
+// Half of the members are enough if one was wrong before the first leader: a new cluster has nothing to break a tie.
 func wrongClocks(h *promise.History, at time.Duration) bool {
 	servers, members := 0, 0 // those with a wrong clock, less those with a correct one
+	fromTheStart := false
 	for _, m := range h.Members {
 		off := false
 		for _, c := range h.Clocks {
 			if c.Member == m.Name && c.At <= at {
-				off = c.Offset.Abs() > time.Second || c.PPM > 1000 || c.PPM < -1000
+				off = c.Offset.Abs() > mildOffset || c.PPM > 1000 || c.PPM < -1000
+				fromTheStart = fromTheStart || off && len(h.Leaders) > 0 && c.At <= h.Leaders[0].From+spare
 			}
 		}
 		vote := -1
@@ -280,7 +286,7 @@ func wrongClocks(h *promise.History, at time.Duration) bool {
 		}
 	}
 	from, to := h.Misled()
-	return servers > 0 || members > 0 || from <= at && at < to
+	return servers > 0 || members > 0 || members == 0 && fromTheStart || from <= at && at < to
 }
 
 // full returns when all slots of a member are taken by processes that really run there, or were until just now.

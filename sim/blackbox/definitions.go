@@ -157,7 +157,7 @@ func (es editions) windows(e edition, h *promise.History, zone *time.Location) (
 	for i, w := range windows {
 		for _, r := range e.resumes {
 			if e.sure.from <= r.Sent && w.from < r.Sent && (lasts == 0 || w.to < forever) {
-				windows[i].to = min(windows[i].to, confirmed(r))
+				windows[i].to = min(windows[i].to, confirmed(r)+spare) // the leader's clock may be ahead
 			}
 		}
 	}
@@ -179,8 +179,10 @@ func (es editions) pausing(h *promise.History, zone func(string) *time.Location,
 			continue
 		}
 		windows, missed := es.windows(e, h, zone(e.Zone)), []scenario.Misfire{e.Missed}
+		certain := windows.within(spans{e.sure})
 		for _, r := range e.resumes {
 			missed = append(missed, definitionOf(r, h.Start).Missed)
+			certain = certain.without(spans{{r.Sent - spare, confirmed(r) + spare}})
 		}
 		p.held = join(append(p.held, windows.within(spans{e.may})...))
 		if windows.touch(e.may.to, e.may.to+slack) { // the leader's clock may be ahead
@@ -193,7 +195,7 @@ func (es editions) pausing(h *promise.History, zone func(string) *time.Location,
 			p.all = join(append(p.all, windows...))
 		}
 		if e.Missed != "" && e.sure.to == forever && !es.edited(slices.Concat(e.Days.Only, e.Days.Except), e.sure.from) {
-			p.kept = join(append(p.kept, windows.within(spans{e.sure})...))
+			p.kept = join(append(p.kept, certain...))
 		}
 	}
 	return p

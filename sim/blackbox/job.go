@@ -20,6 +20,7 @@ type job struct {
 	zone      *time.Location
 	on        []string // the members that match
 	off       bool     // it was disabled all the time
+	written   span     // when its first write was under way
 	valid     spans    // when it existed like this, and was enabled
 	dues      []time.Duration
 	processes []*promise.Process
@@ -64,7 +65,11 @@ func jobsOf(s *scenario.Scenario, h *promise.History, es editions, zone func(str
 	for _, j := range jobs {
 		j.valid = j.validity(writes[j.name]).within(spans{{0, j.spent(h)}})
 		j.off = j.Disabled && len(writes[j.name]) == 1
-		j.dues, j.pausing = j.calendar(h, es), es.pausing(h, zone, j.coveredBy)
+		if len(j.valid) > 0 {
+			j.written = span{writes[j.name][0].Sent, writes[j.name][0].Answered}
+		}
+		j.pausing = es.pausing(h, zone, j.coveredBy)
+		j.dues = j.calendar(h, es)
 	}
 	return jobs
 }

@@ -83,7 +83,7 @@ func (j *judge) tooLate(job *job, p *promise.Process) {
 	if job.Everywhere && j.full[p.Member].touch(p.Due, p.Started) || len(job.WaitsFor) > 0 || job.lacking.touch(p.Due, p.Started) {
 		return // it may have been fired in time, and waited for a slot of its member, for other jobs or for resources
 	}
-	if job.StartDeadline > 0 && !j.free(job.on, 1, job.lackingOn).cover(p.Due, p.Started) {
+	if job.StartDeadline > 0 && !j.free(job.on, job.places(), job.lackingOn).cover(p.Due, p.Started) {
 		return // the misfire policy does not apply while it waits for a member
 	}
 	made := 1
@@ -96,7 +96,8 @@ func (j *judge) tooLate(job *job, p *promise.Process) {
 	missed, paused := 0, join(slices.Concat(job.held, j.paused))
 	for _, due := range job.dues {
 		late, undecided := due+2*j.misfireAfter()+3*time.Second, due > p.Due && paused.cover(due, p.Started)
-		if due >= p.Due && p.Started > late && !job.begunBy(due, late) && !job.dropped.touch(due, due) && !undecided {
+		together := job.held.cover(p.Due, due) || !job.held.touch(p.Due, due) // each pause has its own catch-ups
+		if due >= p.Due && p.Started > late && together && !job.begunBy(due, late) && !job.dropped.touch(due, due) && !undecided {
 			missed++
 		}
 	}
@@ -117,6 +118,10 @@ func (j *judge) turns(high, low *job) {
 	if high.Priority <= low.Priority || high.atOnce() > 0 || high.places() > 1 || high.Everywhere || low.Everywhere {
 		return
 	}
+	unfit := high.barredOn
+	if high.Uses != nil {
+		unfit = high.lackingOn
+	}
 	for _, w := range high.processes {
 		from, to := w.Due+slack, w.Started-spare
 		for _, need := range high.WaitsFor {
@@ -127,7 +132,7 @@ func (j *judge) turns(high, low *job) {
 		}
 		waited := spans{{from, to}}.without(j.paused).without(high.held).without(high.lacking).without(j.catchingUp(high, w.Due))
 		for _, p := range low.processes {
-			fitted := high.Uses == nil || !high.lackingOn[p.Member].touch(p.Started-spare, p.Started)
+			fitted := !unfit[p.Member].touch(p.Started-spare, p.Started)
 			if p.Attempt.N == 1 && waited.touch(p.Started, p.Started) && fitted && slices.Contains(high.on, p.Member) {
 				j.breach(p.Started, "%s: attempt %v, with priority %d, began on %s while %s, with priority %d, waited for a member from %s to %s",
 					low.name, p.Attempt, low.Priority, p.Member, high.name, high.Priority, promise.Moment(w.Due), promise.Moment(w.Started))

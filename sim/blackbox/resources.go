@@ -67,7 +67,7 @@ func (j *judge) contested(name string, capacity int, member string) spans {
 		for _, m := range job.on {
 			for _, away := range always.without(j.reachable[m]) {
 				if job.OnLost != scenario.LostWaits {
-					away.to = min(away.to, j.works.clock(away.from, j.lostWithin(m)))
+					away.to = min(away.to, j.works.without(j.limping[m]).clock(away.from, j.lostWithin(m)))
 				}
 				if member == "" {
 					used = append(used, load{span{away.from, min(away.to, forever-settle) + settle}, capacity})

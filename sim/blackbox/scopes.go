@@ -29,7 +29,7 @@ func (j *job) admits(e edition, m promise.Member) bool {
 }
 
 // barred returns, by member, when a job may not have been allowed to run there: by its scope, or because it has parameters
-// and the member was not upgraded yet.
+// or a scope and the member was not upgraded yet.
 func (j *judge) barred(job *job) map[string]spans {
 	barred := map[string]spans{}
 	for _, m := range j.history.Members {
@@ -39,7 +39,7 @@ func (j *judge) barred(job *job) map[string]spans {
 				all = append(all, span{e.may.from, min(e.may.to, forever-spare) + spare})
 			}
 		}
-		if job.Params != nil && j.former {
+		if j.former && (job.Params != nil || len(j.editions.scope(job.Scope)) > 0) {
 			all = append(all, span{0, min(j.history.Upgraded(m.Name), forever-settle) + settle})
 		}
 		barred[m.Name] = join(all)

@@ -135,7 +135,8 @@ func (j *judge) expect(job *job, w work) {
 		entered = since // or at any time after that
 	}
 	if (job.atOnce() > 0 || w.backfill) && w.at < job.doubtful || job.skips() && !w.backfill && !w.booked && !w.serial && job.today.touch(entered-spare, w.at-1) {
-		return // an earlier execution was open
+		j.doubt(job, w.at, j.absence(w.on, w.at, w.at))
+		return // an earlier execution may have been open
 	}
 	missed := func() bool { return w.scheduled && (late-w.at >= j.misfireAfter() || job.held.touch(w.at, w.at)) }
 	if missed() {
@@ -192,9 +193,9 @@ func (j *judge) doubt(job *job, at, away time.Duration) {
 	switch {
 	case away == 0:
 	case job.OnLost == scenario.LostWaits:
-		job.doubtful = j.works.clock(min(at+away, j.history.End), j.limit+settle)
+		job.doubtful = max(job.doubtful, j.works.clock(min(at+away, j.history.End), j.limit+settle))
 	default:
-		job.doubtful = j.works.clock(at, j.limit+j.lostAfter()+settle)
+		job.doubtful = max(job.doubtful, j.works.clock(at, j.limit+j.lostAfter()+settle))
 	}
 }
 

@@ -40,8 +40,12 @@ func (j *job) calendar(h *promise.History, es editions) (all []time.Duration) {
 	case scenario.AtOnce:
 		all = []time.Duration{j.Schedule.At}
 	case scenario.Every:
+		exact := j.StartsAt > 0 || slices.ContainsFunc(j.processes, onSchedule)
 		for due := j.anchor(h); due < end; due += j.Schedule.Every {
-			all = append(all, due)
+			from, to := due-(j.written.to-j.written.from)-spare, due+spare // without a process, it is only known roughly
+			if exact || j.valid.cover(from, to) && !j.held.touch(from, to) {
+				all = append(all, due)
+			}
 		}
 	case scenario.Cron:
 		if c, ok := readCron(j.Schedule.Cron); ok {
@@ -53,7 +57,9 @@ func (j *job) calendar(h *promise.History, es editions) (all []time.Duration) {
 			}
 		}
 	}
-	return slices.DeleteFunc(all, func(due time.Duration) bool { return !j.valid.touch(due, due) || due < j.StartsAt || due >= end })
+	return slices.DeleteFunc(all, func(due time.Duration) bool {
+		return !j.valid.cover(due-mildOffset, due+1) || due < j.StartsAt || due >= end
+	})
 }
 
 // anchor returns the first due time of an interval. The interval counts from the job's creation by the leader's
@@ -65,7 +71,7 @@ func (j *job) anchor(h *promise.History) time.Duration {
 	if len(j.valid) == 0 {
 		return forever
 	}
-	created := j.valid[0].from
+	created := j.written.to
 	unknown := slices.ContainsFunc(h.Clocks, func(c promise.Clock) bool { return c.At <= created && wrongClocks(h, c.At) })
 	for _, p := range j.processes {
 		if !onSchedule(p) {

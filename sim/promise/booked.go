@@ -233,14 +233,17 @@ func (t *checker) checkFiles(j *job) {
 // slowScan is the longest that a scan of the simulator takes.
 const slowScan = 4 * time.Second
 
-// checkFileBooked checks that a complete file is booked within some time of a calm cluster and folder, unless it is
+// checkFileBooked checks that a complete file is booked within some time of a calm cluster, member and folder, unless it is
 // deleted before.
 func (w *timekeeping) checkFileBooked(j *job, f File, within, ends time.Duration) {
 	w.checks++
-	limit, until := w.excused.calm(f.Complete, within), cmp.Or(max(f.Deleted, 0), w.End)
+	excused := join(append(w.faultPeriods(func(fault *Fault) bool {
+		return stopsMembers(fault) && slices.ContainsFunc(fault.Members, func(m string) bool { return slices.Contains(f.Members, m) })
+	}), w.excused...))
+	limit, until := excused.calm(f.Complete, within), cmp.Or(max(f.Deleted, 0), w.End)
 	for _, at := range w.SourceFaults {
 		if f.Complete-slowScan <= at && at <= limit {
-			limit = max(limit, w.excused.calm(at+slowScan, within))
+			limit = max(limit, excused.calm(at+slowScan, within))
 		}
 	}
 	booked := slices.ContainsFunc(j.bookings, func(b *booking) bool { return b.request.GetSource() == f.Path && f.Complete <= b.at && b.at <= limit })

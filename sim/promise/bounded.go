@@ -157,8 +157,8 @@ func newLoads(h *History) *loads {
 func (l *loads) at(at time.Duration) load {
 	cfg := l.h.Config.WithDefaults()
 	now := l.load
-	// Data is only removed while there is a leader, and with a delay.
-	late := at - janitorDelay - l.h.leaderless(at)
+	// Data is only removed while there is a leader, and with a delay. It ages by the cluster's time.
+	late := at - janitorDelay - l.h.leaderless(at) - l.h.setBack(at)
 	now.recentRequests = l.h.tries(at-time.Minute, at)
 	now.notifications = between(l.closed, late, at)
 	now.history = min(l.history, int(cfg.HistoryMaxBytes/minRecordBytes)+now.notifications)
@@ -197,6 +197,15 @@ func (h *History) leaderless(until time.Duration) (sum time.Duration) {
 		led = max(led, l.To)
 	}
 	return sum + max(0, until-led)
+}
+
+// setBack returns by how much the cluster's time went back, up to a given time.
+func (h *History) setBack(until time.Duration) (sum time.Duration) {
+	commits := h.ledger().commits
+	for i := 1; i < len(commits) && commits[i].at <= until; i++ {
+		sum += time.Duration(max(0, commits[i-1].stamp-commits[i].stamp))
+	}
+	return sum
 }
 
 // longestClog returns the longest time for which frames were held back, or a member did not read them, in

@@ -60,7 +60,7 @@ func (w *calendarWalk) walk() {
 // continues from before, which revision-atomic checks.
 func (w *calendarWalk) written(v *version) {
 	fired := w.version != nil && !w.version.def.Disabled
-	same := w.version != nil && w.version.def.SameSchedule(v.def)
+	same := v.revised || w.version != nil && w.version.def.SameSchedule(v.def)
 	w.version = v
 	if !same || v.revised || v.reach != 0 {
 		w.read(v)
@@ -84,7 +84,7 @@ func (w *calendarWalk) written(v *version) {
 // none.
 func (w *calendarWalk) onlyDue(v *version) int64 {
 	only := w.oracle.next(firstDay * dayNanos)
-	if only <= w.latest || w.oracle.next(only) != 0 || only <= v.stamp-int64(v.config.MisfireAfter) {
+	if only <= w.latest || w.oracle.next(only) != 0 || only <= v.stamp-int64(v.def.MisfirePolicy(v.config).After) {
 		return 0
 	}
 	return only

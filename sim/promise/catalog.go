@@ -54,9 +54,7 @@ func (r *reader) revise(change func(*catalog)) {
 	r.catalogs = append(r.catalogs, c)
 	for _, j := range r.jobs {
 		if v := j.current(); v != nil && c.calendars != former.calendars && !v.def.Days.IsZero() {
-			revised := *v
-			revised.point, revised.calendars, revised.revised = r.point, c.calendars, true
-			j.versions = append(j.versions, &revised)
+			r.continued(v).calendars = c.calendars
 		}
 	}
 }

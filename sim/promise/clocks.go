@@ -74,20 +74,26 @@ type timekeeping struct {
 	excused    spans         // when decisions may be late
 }
 
-// mostlyWrong returns the times at which the clocks of more than half of the members were wrong enough to
+// mostlyWrong returns the times at which wrong clocks may have misled a leader. While a new secret spreads, a majority
+// of the servers may be the only members that can communicate.
+func (h *History) mostlyWrong() spans {
+	wrong := h.mostlyWrongAmong(h.Members)
+	if slices.ContainsFunc(h.Faults, func(f Fault) bool { return f.Verb == "rekey" }) {
+		servers := slices.DeleteFunc(slices.Clone(h.Members), func(m Member) bool { return !m.Server })
+		wrong = join(append(wrong, h.mostlyWrongAmong(servers)...))
+	}
+	return wrong
+}
+
+// mostlyWrongAmong returns the times at which the clocks of more than half of some members were wrong enough to
 // mislead a leader, plus the recovery after each. Half of them are enough where nothing breaks the tie: once
 // members have left, if the clocks were wrong before the log had its first time stamp, and if they drifted.
 // A member that has been down for lost_after has no vote. Once all agents have restarted, a bare majority of the
 // servers may find the time, and the last stamp does not tell close clocks apart.
-func (h *History) mostlyWrong() spans {
+func (h *History) mostlyWrongAmong(members []Member) spans {
 	var turns []time.Duration
 	clocks := map[string][]piece{}
-	// While a new secret spreads, a majority of the servers may be the only members that can communicate.
-	divided := slices.ContainsFunc(h.Faults, func(f Fault) bool { return f.Verb == "rekey" })
-	for _, m := range h.Members {
-		if divided && !m.Server {
-			continue
-		}
+	for _, m := range members {
 		clocks[m.Name] = h.clockOf(m.Name)
 		for _, p := range clocks[m.Name] {
 			turns = append(turns, p.At)

@@ -88,7 +88,7 @@ func (w *dueWalk) end(p point, what string) {
 // schedule is still required if it has just passed.
 func (w *dueWalk) written(v *version) {
 	former := w.version
-	same := former != nil && !former.def.Disabled && !v.def.Disabled && former.def.SameSchedule(v.def)
+	same := former != nil && !former.def.Disabled && !v.def.Disabled && (v.revised || former.def.SameSchedule(v.def))
 	if former != nil && !v.revised && !(same && w.ledger().pausedAt(former, v.point)) {
 		w.requireUntil(v.stamp, v.at, "the job was written")
 	}
@@ -100,7 +100,7 @@ func (w *dueWalk) written(v *version) {
 		return
 	}
 	if same {
-		if v.reach != former.reach {
+		if v.reach != former.reach || v.config.Compat != former.config.Compat {
 			w.schedule = w.parse(v)
 		}
 		return

@@ -190,7 +190,7 @@ func (o *outlook) end(need orrery.Need) int64 {
 		last = nil // one waits, and can make up for it
 	}
 	if schedule, err := o.ledger().oracleOf(v); err == nil {
-		if due = schedule.next(v.job.decidedBefore(o.known, v.stamp)); last != nil && (due == 0 || v.def.Disabled || schedule.dateFor(due) != o.date) {
+		if due = schedule.next(v.job.decidedBefore(o.known, v.dueAfter())); last != nil && (due == 0 || v.def.Disabled || schedule.dateFor(due) != o.date) {
 			return never
 		} else if last != nil {
 			start = max(start, due)
@@ -208,6 +208,14 @@ func (o *outlook) end(need orrery.Need) int64 {
 		parents = append(parents, o.end(n))
 	}
 	return slices.Max(append(parents, start)) + median
+}
+
+// dueAfter returns the stamp after which the due times of a version count. It may have kept a head that a pause holds.
+func (v *version) dueAfter() int64 {
+	if v.next != 0 {
+		return min(v.stamp, v.next-1)
+	}
+	return v.stamp
 }
 
 // decidedBefore returns the latest due time that was decided before a point, or since if that is later.

@@ -118,7 +118,7 @@ type version struct {
 	next   int64                // the head it set or kept; 0: none
 
 	calendars *calendars // current at the write
-	revised   bool       // it was not written, but continues the previous version with other calendars or another reach
+	revised   bool       // it was not written, but continues the previous version with other calendars, settings or reach
 	reach     int64      // that of its job
 }
 
@@ -237,13 +237,14 @@ func (j *job) current() *version {
 	return j.versions[len(j.versions)-1]
 }
 
-func (j *job) version(number uint64) *version {
+// version returns a version as it was written, under the latest rules of the cluster, or nil.
+func (j *job) version(number uint64) (found *version) {
 	for _, v := range j.versions {
-		if v.number == number {
-			return v
+		if v.number == number && (found == nil || v.config.Compat != found.config.Compat) {
+			found = v
 		}
 	}
-	return nil
+	return found
 }
 
 // slotBefore returns the previous attempt on the same slot, or nil.

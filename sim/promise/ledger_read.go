@@ -244,13 +244,32 @@ func (r *reader) event(e *orrerypb.Event) {
 	}
 }
 
-// configured applies new settings to the jobs that a client wrote ahead of them and that have not been due yet.
+// configured applies new settings to the jobs that a client wrote ahead of them. One that has been due continues with
+// a copy of its version, and so do its open executions.
 func (r *reader) configured() {
 	for _, j := range r.jobs {
-		if v := j.current(); v != nil && len(j.decisions) == 0 {
-			v.def, v.config = withCompat(v.def, r.config), r.config
+		v := j.current()
+		if v == nil {
+			continue
+		}
+		if len(j.decisions) > 0 {
+			v = r.continued(v)
+		}
+		v.def, v.config = withCompat(v.def, r.config), r.config
+		for _, x := range j.executions {
+			if !x.closed.happened() && x.version != nil && x.version.number == v.number {
+				x.version = v
+			}
 		}
 	}
+}
+
+// continued makes a copy of a job's current version the current one, and returns it.
+func (r *reader) continued(v *version) *version {
+	next := *v
+	next.point, next.revised = r.point, true
+	v.job.versions = append(v.job.versions, &next)
+	return &next
 }
 
 // moved enters the move of a head to a time that was decided, or that is before the job's last write. Either happened
@@ -264,10 +283,8 @@ func (r *reader) moved(j *job, e *orrerypb.Event) {
 		return
 	}
 	if v := j.current(); v != nil && next < j.created {
-		again := *v
 		j.reach = min(next, cmp.Or(j.reach, next))
-		again.point, again.reach, again.revised = r.point, j.reach, true
-		j.versions = append(j.versions, &again)
+		r.continued(v).reach = j.reach
 	}
 	j.updated = min(j.updated, r.stamp)
 	j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: next, undone: true})

@@ -293,11 +293,13 @@ func (t *checker) checkCount(x *execution) {
 		}
 	}
 	where := x.placement
+	_, confined := t.ledger().catalogAt(begun).scopes[x.version.def.Scope()]
+	anyRelease := x.version.def.Params == nil && !confined
 	matching, there := 0, 0
 	for _, m := range t.Members {
 		if where.Matches(m.Tags) && (x.version.def.Uses == nil && x.version.def.Scope() == "" || t.suits(m, x.version, begun)) {
 			matching++
-			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at+time.Second) == nil && (x.version.def.Params == nil || t.Upgraded(m.Name) <= t.Healed) {
+			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at+time.Second) == nil && (anyRelease || t.Upgraded(m.Name) <= t.Healed) {
 				there++
 			}
 		}
