@@ -17,7 +17,7 @@ type cluster struct {
 	lossy     spans            // the network loses frames
 	reachable map[string]spans // by member: it works, and reaches every possible leader
 	narrowed  map[string]spans // by member: only its small frames do, such as heartbeats
-	limping   map[string]spans // by member: it is slow or its disk is bad, and it may still be given work
+	limping   map[string]spans // by member: it is slow, or its disk or link is bad, and it may still be given work
 	full      map[string]spans // by member: processes take all its slots
 	available map[string]spans // by member: it has been there for a while, and has a free slot
 }
@@ -74,7 +74,7 @@ func watch(h *promise.History, heartbeat time.Duration) *cluster {
 	}
 	c.works = join(c.works)
 	for _, m := range h.Members {
-		c.reachable[m.Name], c.limping[m.Name] = join(c.reachable[m.Name]), join(c.limping[m.Name])
+		c.reachable[m.Name], c.limping[m.Name] = join(c.reachable[m.Name]), join(append(c.limping[m.Name], c.narrowed[m.Name]...))
 		c.full[m.Name] = full(h, m)
 		c.available[m.Name] = c.reachable[m.Name].after(settle).without(c.full[m.Name])
 	}

@@ -88,8 +88,8 @@ func (h *History) mostlyWrong() spans {
 // mostlyWrongAmong returns the times at which the clocks of more than half of some members were wrong enough to
 // mislead a leader, plus the recovery after each. Half of them are enough where nothing breaks the tie: once
 // members have left, if the clocks were wrong before the log had its first time stamp, and if they drifted.
-// A member that has been down for lost_after has no vote. Once all agents have restarted, a bare majority of the
-// servers may find the time, and the last stamp does not tell close clocks apart.
+// A member that has been down or cut off for lost_after has no vote. Once all agents have restarted, a bare majority
+// of the servers may find the time, and the last stamp does not tell close clocks apart.
 func (h *History) mostlyWrongAmong(members []Member) spans {
 	var turns []time.Duration
 	clocks := map[string][]piece{}
@@ -100,14 +100,18 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 		}
 	}
 	leaves := slices.DeleteFunc(slices.Clone(h.Faults), func(f Fault) bool { return f.Verb != "leave" })
-	var outages []Fault
+	var outages, cuts []Fault
 	for _, f := range h.Faults {
-		if f.From += h.Config.WithDefaults().LostAfter; stopsMembers(&f) && f.From < f.until(h) {
+		switch f.From += h.Config.WithDefaults().LostAfter; {
+		case f.From >= f.until(h):
+		case stopsMembers(&f):
 			outages = append(outages, f)
+		case f.Verb == "partition" || f.Verb == "clog":
+			cuts = append(cuts, f)
 		}
 	}
 	restarts, restarted := h.restarts()
-	for _, f := range slices.Concat(leaves, outages, restarts) {
+	for _, f := range slices.Concat(leaves, outages, cuts, restarts) {
 		turns = append(turns, f.From, f.until(h))
 	}
 	skew, stamped := h.Config.WithDefaults().MaxClockSkew, h.End
@@ -133,7 +137,8 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 					near++
 				}
 			}
-			if !slices.ContainsFunc(outages, hits) {
+			cutOff := func(f Fault) bool { return hits(f) && h.apartFromLeader(f, name, from, to) }
+			if !slices.ContainsFunc(outages, hits) && (vote > 0 || !slices.ContainsFunc(cuts, cutOff)) {
 				outvoted += vote
 			}
 		}
@@ -142,6 +147,14 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 			heard = h.servers()/2 + 1
 		}
 		return 2*off > len(clocks) || outvoted > 0 || (left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left || near > 0 && 2*near >= heard
+	})
+}
+
+// apartFromLeader reports whether a cut separates a member from a server that led in a period.
+func (h *History) apartFromLeader(cut Fault, member string, from, to time.Duration) bool {
+	return slices.ContainsFunc(h.Leaders, func(l Leadership) bool {
+		led := l.From <= to && (l.To < 0 || from <= l.To)
+		return led && slices.Contains(cut.Members, l.Member) && slices.Contains(cut.Others, l.Member) != slices.Contains(cut.Others, member)
 	})
 }
 
