@@ -72,13 +72,28 @@ func watch(h *promise.History, heartbeat time.Duration) *cluster {
 			}
 		}
 	}
-	c.works = join(c.works)
+	c.works = join(c.works).without(stuckLeaders(h))
 	for _, m := range h.Members {
 		c.reachable[m.Name], c.limping[m.Name] = join(c.reachable[m.Name]), join(append(c.limping[m.Name], c.narrowed[m.Name]...))
 		c.full[m.Name] = full(h, m)
 		c.available[m.Name] = c.reachable[m.Name].after(settle).without(c.full[m.Name])
 	}
 	return c
+}
+
+// stuckLeaders returns when a leader behind narrow links was stuck, and was replaced. It may work until any time before
+// that, as long as its entries are small.
+func stuckLeaders(h *promise.History) spans {
+	var all []span
+	for _, l := range h.Leaders {
+		if l.To < 0 {
+			continue
+		}
+		if now := conditionsAt(h, l.To); !slices.Contains(now.leaders(), l.Member) && slices.Contains(now.forSmallFrames().leaders(), l.Member) {
+			all = append(all, span{l.To - stuck, l.To + settle})
+		}
+	}
+	return join(all)
 }
 
 // changesOf lists the times at which a fault began or ended, from 0 to forever.

@@ -163,18 +163,23 @@ func (j *job) validity(writes []*promise.Request) (valid spans) {
 	return valid
 }
 
-// spent returns when an ephemeral job ends: with its first success, even one that a client only records.
+// spent returns when an ephemeral job ends: with its first success, even one that a client only records. An execution
+// without a process may be of any job.
 func (j *job) spent(h *promise.History) time.Duration {
 	end := forever
-	for i := 0; j.Ephemeral && i < len(j.processes); i++ {
-		p := j.processes[i]
+	if !j.Ephemeral {
+		return end
+	}
+	for _, p := range j.processes {
 		if p.Result.Succeeded {
 			end = min(end, p.Ended)
 		}
-		for _, r := range h.Requests {
-			if repair := r.Request.GetRepair(); repair.GetDone() && repair.GetExecution() == uint64(p.Attempt.Execution) {
-				end = min(end, r.Sent)
-			}
+	}
+	for _, r := range h.Requests {
+		if repair := r.Request.GetRepair(); repair.GetDone() && !slices.ContainsFunc(h.Processes, func(p promise.Process) bool {
+			return uint64(p.Attempt.Execution) == repair.GetExecution() && p.Job != j.name
+		}) {
+			end = min(end, r.Sent)
 		}
 	}
 	return end

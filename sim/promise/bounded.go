@@ -24,7 +24,7 @@ type load struct {
 	history        int // closed executions, as many as the jobs keep
 	requests       int // answers that must still be remembered
 	notifications  int // notifications that may still be in the outbox
-	held           int // longest clog of the network or pause of a member, in seconds
+	held           int // longest clog of the network, or pause or slowness of a member, in seconds
 	recentRequests int // tries of the requests that were open in the last minute
 }
 
@@ -208,12 +208,12 @@ func (h *History) setBack(until time.Duration) (sum time.Duration) {
 	return sum
 }
 
-// longestClog returns the longest time for which frames were held back, or a member did not read them, in
-// whole seconds.
+// longestClog returns the longest time for which frames were held back, or a member did not read them all,
+// in whole seconds.
 func (h *History) longestClog() int {
 	longest := time.Duration(0)
 	for i := range h.Faults {
-		if f := &h.Faults[i]; f.Verb == "clog" || f.Verb == "pause" {
+		if f := &h.Faults[i]; f.Verb == "clog" || f.Verb == "pause" || f.Verb == "slow" {
 			until := f.To
 			if until < 0 {
 				until = h.End
@@ -246,17 +246,20 @@ func (t *checker) checkRetention() {
 	}
 	t.checks++
 	cfg, swept := t.Config.WithDefaults(), t.End-janitorDelay-t.leaderless(t.End)
-	old := func(at time.Duration) bool { return at < swept-cfg.HistoryMaxAge }
+	young := func(x *execution) bool { // perhaps only by a clock that was ahead
+		return max(x.closed.at, t.wall(x.closed.stamp)) >= swept-cfg.HistoryMaxAge
+	}
 	bytes := int64(0)
 	for _, id := range t.Retained {
 		x := t.ledger().byID[id]
-		if x != nil {
-			x = x.lastOfSkips()
-		}
-		if x == nil || !x.closed.happened() || x.closed.at >= swept {
+		if x == nil || !x.closed.happened() {
 			continue
 		}
-		if old(x.closed.at) && old(t.wall(x.closed.stamp)) { // it is younger by a clock that was ahead
+		record := x.withSkipsAfter()
+		if record[len(record)-1].closed.at >= swept {
+			continue
+		}
+		if !slices.ContainsFunc(record, young) {
 			t.violation(t.End, "execution %d of %s ended at %s and was still in the history at %s; history_max_age is %v",
 				x.id, x.job.name, moment(x.closed.at), moment(t.End), cfg.HistoryMaxAge)
 			return
@@ -268,13 +271,11 @@ func (t *checker) checkRetention() {
 	}
 }
 
-// lastOfSkips returns the last execution that may share its record with x: skips in a row do, if they have one reason.
-func (x *execution) lastOfSkips() *execution {
-	for _, next := range x.job.executions[slices.Index(x.job.executions, x)+1:] {
-		if x.outcome != orrery.OutcomeSkipped || next.outcome != x.outcome || next.reason != x.reason {
-			break
-		}
-		x = next
+// withSkipsAfter returns x and the executions that may share its record: skips in a row do, if they have one reason.
+func (x *execution) withSkipsAfter() []*execution {
+	rest, n := x.job.executions[slices.Index(x.job.executions, x):], 1
+	for n < len(rest) && x.outcome == orrery.OutcomeSkipped && rest[n].outcome == x.outcome && rest[n].reason == x.reason {
+		n++
 	}
-	return x
+	return rest[:n]
 }

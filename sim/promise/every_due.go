@@ -396,7 +396,9 @@ func (t *checker) checkSkip(x *execution) {
 	}
 	t.checks++
 	allowed := false
-	if v := x.skippedBy; v != nil {
+	if x.reason == orrery.ReasonUnmet { // the end of a backfill also skips the runs of a job that is being deleted
+		allowed = x.waitsAt(x.closed) && (t.tooLate(x, x.closed, x.version.def.WaitLimit()) || x.backfill != nil && x.backfill.stuck(x.closed))
+	} else if v := x.skippedBy; v != nil {
 		switch x.reason {
 		case orrery.ReasonOverlap:
 			allowed = v.def.Overlap == orrery.OverlapSkip
@@ -404,8 +406,6 @@ func (t *checker) checkSkip(x *execution) {
 			allowed = v.def.Overlap == orrery.OverlapReplace || x.waitsAt(x.closed) && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
 				return y.date == x.date && y.id > x.id && y.created.at == x.closed.at && y.waiting.happened()
 			})
-		case orrery.ReasonUnmet:
-			allowed = x.waitsAt(x.closed) && (t.tooLate(x, x.closed, x.version.def.WaitLimit()) || x.backfill != nil && x.backfill.stuck(x.closed))
 		case orrery.ReasonQueueFull:
 			allowed = v.def.Overlap == orrery.OverlapQueue || v.def.Overlap == orrery.OverlapAllow && v.def.MaxParallel > 0
 		case orrery.ReasonOver:
