@@ -169,14 +169,27 @@ func (q query) promise(j *orrerypb.JobState, def *Definition, now time.Time) *or
 		return q.promiseAfter(j, def, at, now)
 	case was.DueNs != 0 && was.DueNs <= at:
 		root, due := q.firstDue(def, wire.Time(was.DueNs-1))
-		if due.UnixNano() == was.DueNs { // an edit may have changed the last due time
-			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: root.lastDate(def.Job.FinishAfter(due, q.s.Config()))}
+		if due.UnixNano() == was.DueNs {
+			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: q.promisedDate(was, def, root, now)}
 		}
 		if root != nil && loadJob(q.t, root.Record.Uid).LastDecidedNs >= was.DueNs {
 			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: was.Date}
 		}
 	}
 	return q.promiseAfter(j, def, max(was.AfterNs, at), now)
+}
+
+// promisedDate returns the date of a promise whose first due time has come. An edit may have changed the last one. If
+// that has passed too, a date that has run stays.
+func (q query) promisedDate(was *orrerypb.FinishCheck, def, root *Definition, now time.Time) int32 {
+	last, date := root.lastDue(def.Job.FinishAfter(wire.Time(was.DueNs), q.s.Config()))
+	if date == was.Date || last.After(now) {
+		return date
+	}
+	if p := q.progress(root, loadJob(q.t, root.Record.Uid), last, was.Date); p.Open || p.Ended != orrery.OutcomeNone || !p.Due.IsZero() {
+		return was.Date
+	}
+	return date
 }
 
 // promiseAfter returns the first promise for a due time after the given one whose time has not
@@ -190,7 +203,8 @@ func (q query) promiseAfter(j *orrerypb.JobState, def *Definition, after int64, 
 			break
 		}
 		if by.After(now) {
-			p.DueNs, p.Date = wire.Nanos(due), root.lastDate(by)
+			p.DueNs = wire.Nanos(due)
+			_, p.Date = root.lastDue(by)
 			break
 		}
 		from = wire.Nanos(by) - 1
@@ -228,9 +242,10 @@ func (d *Definition) nextDue(after time.Time) time.Time {
 	return d.Schedule.Next(after)
 }
 
-// lastDate returns the date of the job's last due time before the given one.
-func (d *Definition) lastDate(before time.Time) int32 {
-	return int32(d.Schedule.DateOf(d.Schedule.Prev(before.Add(-1))))
+// lastDue returns the job's last due time before the given one, and its date.
+func (d *Definition) lastDue(before time.Time) (due time.Time, date int32) {
+	due = d.Schedule.Prev(before.Add(-1))
+	return due, int32(d.Schedule.DateOf(due))
 }
 
 // jobNamed returns a job that exists, and its state.

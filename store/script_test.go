@@ -455,6 +455,7 @@ func jobOf(name string, o options) *orrerypb.Job {
 	if o.flag("forgetful") {
 		j.History = orrery.NoHistory
 	}
+	word("for_date", &j.ForDate)
 	word("overlap", &j.Overlap)
 	word("queue_keep", &j.QueueKeep)
 	word("on_lost", &j.OnLost)
