@@ -186,6 +186,7 @@ func TestAPIMatchesModel(t *testing.T) {
 	for seed := range 100 {
 		try(t, seed)
 	}
+	try(t, 307874) // a list releases a run of one job, and adds a job after it
 }
 
 // The model notices rules that are broken on purpose.

@@ -483,9 +483,10 @@ func (r *run) apply(s step) error {
 		if s.Nth > 0 {
 			m.putNamed(calendarPath, text(calendarBody(s.Nth)))
 		}
+		var written []*job
 		for _, name := range slices.Sorted(maps.Keys(s.List)) {
 			if slices.Contains(changes, "create "+name) || slices.Contains(changes, "update "+name) {
-				m.write(name, s.List[name])
+				written = append(written, m.define(name, s.List[name]))
 			}
 		}
 		for _, change := range changes {
@@ -494,6 +495,9 @@ func (r *run) apply(s step) error {
 			}
 		}
 		m.sweep()
+		for _, j := range written { // a list is written at once, before anything runs
+			m.release(j)
+		}
 	}
 	answer, err := r.write("POST", "/v1/jobs:apply", body, want)
 	if err != nil || want != 200 {

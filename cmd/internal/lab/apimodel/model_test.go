@@ -186,7 +186,10 @@ func (m *model) put(name string, def definition) bool {
 	return true
 }
 
-func (m *model) write(name string, def definition) {
+// write defines a job, and starts the executions that need no longer wait.
+func (m *model) write(name string, def definition) { m.release(m.define(name, def)) }
+
+func (m *model) define(name string, def definition) *job {
 	j := m.jobs[name]
 	if j == nil {
 		j = &job{name: name, created: m.now, booked: map[string]bool{}}
@@ -201,7 +204,7 @@ func (m *model) write(name string, def definition) {
 	j.def = def
 	j.version++
 	j.over = j.over && def.Ephemeral && def.Command == was.Command && def.Secret == was.Secret && slices.Equal(def.Needs, was.Needs) && def.Any == was.Any && def.Every == was.Every
-	m.release(j)
+	return j
 }
 
 // pass advances the clock to then, and fires the jobs that are due.
