@@ -187,6 +187,7 @@ func TestAPIMatchesModel(t *testing.T) {
 		try(t, seed)
 	}
 	try(t, 307874) // a list releases a run of one job, and adds a job after it
+	try(t, 326386) // a write is more than an hour old
 }
 
 // The model notices rules that are broken on purpose.

@@ -99,6 +99,7 @@ type written struct {
 	status                  int
 	version, execution      string
 	noCalendar              bool // it was rejected, and is checked again against the calendars
+	at                      time.Duration
 }
 
 func newRun(knobs ...string) *run {
@@ -118,7 +119,7 @@ func (r *run) write(method, path, body string, want int) (*httptest.ResponseReco
 	key := strconv.Itoa(len(r.made))
 	answer := r.ask(method, path, body, key)
 	r.made = append(r.made, written{method, path, body, key, answer.Code, answer.Header().Get("X-Orrery-Version"), answer.Header().Get("X-Orrery-Execution"),
-		strings.Contains(body, `"days"`) && (answer.Code/100 == 4 || strings.Contains(answer.Body.String(), "fail create"))})
+		strings.Contains(body, `"days"`) && (answer.Code/100 == 4 || strings.Contains(answer.Body.String(), "fail create")), r.world.now})
 	r.pass(time.Second)
 	if answer.Code != want {
 		return answer, fmt.Errorf("answered %d %s, want %d", answer.Code, strings.TrimSpace(answer.Body.String()), want)
@@ -535,6 +536,9 @@ func (r *run) again(nth int) error {
 	w := r.made[len(r.made)-1-nth]
 	if w.status == 503 || w.noCalendar || w.status != 200 && strings.HasSuffix(w.path, ":apply") {
 		return nil // it had no effect, and may have one now
+	}
+	if r.world.now-w.at >= time.Hour {
+		return nil // its key may be forgotten
 	}
 	answer := r.ask(w.method, w.path, w.body, w.key)
 	r.pass(time.Second)
