@@ -39,7 +39,7 @@ func watch(h *promise.History, heartbeat time.Duration) *cluster {
 	c.fresh = 4*max(heartbeat, time.Second) + time.Second
 	changes := changesOf(h)
 	since, among := time.Duration(0), "" // the last change among the servers
-	before := &conditions{}
+	before, ledBefore := &conditions{}, []string(nil)
 	for i, at := range changes[:len(changes)-1] {
 		until, now := changes[i+1], conditionsAt(h, at)
 		if now.among != among {
@@ -71,11 +71,11 @@ func watch(h *promise.History, heartbeat time.Duration) *cluster {
 			if now.limping[m.Name] && now.reaches(m.Name, leaders) {
 				c.limping[m.Name] = append(c.limping[m.Name], span{at, until})
 			}
-			if slices.ContainsFunc(before.leaders(), func(l string) bool { return !before.apart(m.Name, l) && now.apart(m.Name, l) }) {
+			if slices.ContainsFunc(ledBefore, func(l string) bool { return !before.apart(m.Name, l) && now.apart(m.Name, l) }) {
 				c.limping[m.Name] = append(c.limping[m.Name], span{at - 1, at}) // that server may be the leader
 			}
 		}
-		before = now
+		before, ledBefore = now, leaders
 	}
 	c.works = join(c.works).without(stuckLeaders(h))
 	for _, m := range h.Members {

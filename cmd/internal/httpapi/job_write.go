@@ -33,10 +33,12 @@ func (a *API) writeJob(c *call, q writeJobParams) error {
 		return errWritesPaused
 	}
 	job, tally, source, err := c.jobOfBody(k)
-	if err != nil {
-		if first := c.earlierThan(err); first != nil && job.Name != "" { // it was valid at the first try
+	if err != nil && job.Name != "" {
+		if first := c.earlierThan(err); first != nil { // it was valid at the first try
 			return c.showCreated(first, wire.FromJob(job))
 		}
+	}
+	if err != nil {
 		return err
 	}
 	cond, err := c.condition(job.Name)
