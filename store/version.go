@@ -26,11 +26,12 @@ import (
 //	3  never released; part of 5
 //	4  never released; part of 5
 //	5  released
-//	6  this build; new rules can join it until it is released
-const Version = 6
+//	6  released
+//	7  this build; new rules can join it until it is released
+const Version = 7
 
 // FormerVersions are the released versions, from which clusters are upgraded.
-var FormerVersions = []uint32{2, 5}
+var FormerVersions = []uint32{2, 5, 6}
 
 // FormerVersion is the oldest released version.
 //
@@ -83,6 +84,13 @@ const (
 	versionNoticeSlots   = 6 // notifications contain the outcome of each slot
 	versionScopes        = 6 // scopes can be defined, and their rights are checked; tokens and logins
 	versionPings         = 6 // jobs elsewhere
+)
+
+// Features of version 7.
+const (
+	versionCompare    = 7 // servers compare their states
+	versionMissedNews = 7 // missed runs are notified by default
+	versionFiredOnce  = 7 // a due time that has fired stays decided when the time steps back
 )
 
 // TooOld is the value with which Apply panics if the cluster was raised to a version that this
