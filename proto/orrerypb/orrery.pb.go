@@ -2149,6 +2149,8 @@ type Command struct {
 	//	*Command_Repair
 	//	*Command_WriteToken
 	//	*Command_Ping
+	//	*Command_MarkOrphan
+	//	*Command_RerunEarly
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2505,6 +2507,24 @@ func (x *Command) GetPing() *Ping {
 	return nil
 }
 
+func (x *Command) GetMarkOrphan() *MarkOrphan {
+	if x != nil {
+		if x, ok := x.Body.(*Command_MarkOrphan); ok {
+			return x.MarkOrphan
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRerunEarly() *RerunEarly {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RerunEarly); ok {
+			return x.RerunEarly
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2633,6 +2653,14 @@ type Command_Ping struct {
 	Ping *Ping `protobuf:"bytes,60,opt,name=ping,proto3,oneof"`
 }
 
+type Command_MarkOrphan struct {
+	MarkOrphan *MarkOrphan `protobuf:"bytes,80,opt,name=mark_orphan,json=markOrphan,proto3,oneof"` // version 7, as is the following
+}
+
+type Command_RerunEarly struct {
+	RerunEarly *RerunEarly `protobuf:"bytes,81,opt,name=rerun_early,json=rerunEarly,proto3,oneof"`
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -2694,6 +2722,10 @@ func (*Command_Repair) isCommand_Body() {}
 func (*Command_WriteToken) isCommand_Body() {}
 
 func (*Command_Ping) isCommand_Body() {}
+
+func (*Command_MarkOrphan) isCommand_Body() {}
+
+func (*Command_RerunEarly) isCommand_Body() {}
 
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
@@ -4647,6 +4679,129 @@ func (x *LostItem) GetUnstarted() bool {
 	return false
 }
 
+// MarkOrphan records that another machine has taken the name of a running attempt's member, so that nobody
+// knows whether the attempt has ended.
+type MarkOrphan struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Attempt       *AttemptRef            `protobuf:"bytes,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	Undo          bool                   `protobuf:"varint,2,opt,name=undo,proto3" json:"undo,omitempty"` // its own machine has the name again
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MarkOrphan) Reset() {
+	*x = MarkOrphan{}
+	mi := &file_orrery_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MarkOrphan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MarkOrphan) ProtoMessage() {}
+
+func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MarkOrphan.ProtoReflect.Descriptor instead.
+func (*MarkOrphan) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *MarkOrphan) GetAttempt() *AttemptRef {
+	if x != nil {
+		return x.Attempt
+	}
+	return nil
+}
+
+func (x *MarkOrphan) GetUndo() bool {
+	if x != nil {
+		return x.Undo
+	}
+	return false
+}
+
+// RerunEarly repeats the early runs of a job. Their due times that are still ahead become due again.
+type RerunEarly struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Base          *JobBase               `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
+	Early         *EarlyRuns             `protobuf:"bytes,3,opt,name=early,proto3" json:"early,omitempty"`   // that it was computed from
+	Passed        *StartBackfill         `protobuf:"bytes,4,opt,name=passed,proto3" json:"passed,omitempty"` // runs the due times that have passed; absent: none has
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RerunEarly) Reset() {
+	*x = RerunEarly{}
+	mi := &file_orrery_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RerunEarly) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RerunEarly) ProtoMessage() {}
+
+func (x *RerunEarly) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RerunEarly.ProtoReflect.Descriptor instead.
+func (*RerunEarly) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *RerunEarly) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *RerunEarly) GetBase() *JobBase {
+	if x != nil {
+		return x.Base
+	}
+	return nil
+}
+
+func (x *RerunEarly) GetEarly() *EarlyRuns {
+	if x != nil {
+		return x.Early
+	}
+	return nil
+}
+
+func (x *RerunEarly) GetPassed() *StartBackfill {
+	if x != nil {
+		return x.Passed
+	}
+	return nil
+}
+
 // Cancel prevents further attempts of an execution.
 type Cancel struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4658,7 +4813,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4670,7 +4825,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4683,7 +4838,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -4719,7 +4874,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4731,7 +4886,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4744,7 +4899,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -4827,7 +4982,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4839,7 +4994,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4852,7 +5007,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -4879,7 +5034,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4891,7 +5046,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4904,7 +5059,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -4923,7 +5078,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4935,7 +5090,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4948,7 +5103,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -4969,7 +5124,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4981,7 +5136,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4994,7 +5149,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -5021,13 +5176,15 @@ func (x *SetPaused) GetForWrites() bool {
 type RaiseVersion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Offered       uint32                 `protobuf:"varint,90,opt,name=offered,proto3" json:"offered,omitempty"` // the version that the leader offers; 0: one before 7
+	Dropped       []*DroppedWrite        `protobuf:"bytes,91,rep,name=dropped,proto3" json:"dropped,omitempty"`  // version 7: what the leader found when it replayed its log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5039,7 +5196,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5052,7 +5209,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -5060,6 +5217,98 @@ func (x *RaiseVersion) GetVersion() uint32 {
 		return x.Version
 	}
 	return 0
+}
+
+func (x *RaiseVersion) GetOffered() uint32 {
+	if x != nil {
+		return x.Offered
+	}
+	return 0
+}
+
+func (x *RaiseVersion) GetDropped() []*DroppedWrite {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
+// DroppedWrite is the latest confirmed write of a job, which the state lacks: the release with
+// version 6 replayed the log differently from the one that wrote it.
+type DroppedWrite struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	AtNs          int64                  `protobuf:"varint,2,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // when it was confirmed
+	Deleted       bool                   `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`       // the write deleted the job
+	Definition    *Job                   `protobuf:"bytes,4,opt,name=definition,proto3" json:"definition,omitempty"`  // absent if it was deleted, or if there are too many to keep
+	Found         *JobBase               `protobuf:"bytes,5,opt,name=found,proto3" json:"found,omitempty"`            // the job that the state had instead
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DroppedWrite) Reset() {
+	*x = DroppedWrite{}
+	mi := &file_orrery_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DroppedWrite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DroppedWrite) ProtoMessage() {}
+
+func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
+func (*DroppedWrite) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *DroppedWrite) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *DroppedWrite) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+func (x *DroppedWrite) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+func (x *DroppedWrite) GetDefinition() *Job {
+	if x != nil {
+		return x.Definition
+	}
+	return nil
+}
+
+func (x *DroppedWrite) GetFound() *JobBase {
+	if x != nil {
+		return x.Found
+	}
+	return nil
 }
 
 // ClearHistory deletes the closed executions of a job and resets its counters. Open executions
@@ -5073,7 +5322,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5085,7 +5334,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5098,7 +5347,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -5121,7 +5370,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5133,7 +5382,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5146,7 +5395,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PutSecret) GetName() string {
@@ -5187,7 +5436,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5199,7 +5448,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5212,7 +5461,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -5245,7 +5494,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5257,7 +5506,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5270,7 +5519,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -5356,7 +5605,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5368,7 +5617,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5381,7 +5630,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Note) GetAction() string {
@@ -5420,7 +5669,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5432,7 +5681,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5445,7 +5694,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -5498,7 +5747,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5510,7 +5759,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5523,7 +5772,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -5581,7 +5830,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5593,7 +5842,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5606,7 +5855,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -5633,7 +5882,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5645,7 +5894,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5658,7 +5907,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -5690,7 +5939,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5702,7 +5951,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5715,7 +5964,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Answer) GetCode() string {
@@ -5844,7 +6093,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5856,7 +6105,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5869,7 +6118,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -6080,7 +6329,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6092,7 +6341,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6105,7 +6354,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -6235,13 +6484,15 @@ type JobState struct {
 	PingNs           int64                  `protobuf:"varint,61,opt,name=ping_ns,json=pingNs,proto3" json:"ping_ns,omitempty"`                     // version 6, as are the following: of the latest ping that was not a repetition
 	PingDigest       uint64                 `protobuf:"varint,62,opt,name=ping_digest,json=pingDigest,proto3" json:"ping_digest,omitempty"`         // of that ping
 	StrayPingNs      int64                  `protobuf:"varint,63,opt,name=stray_ping_ns,json=strayPingNs,proto3" json:"stray_ping_ns,omitempty"`    // of the latest one that reported a new run although members run the job
+	Fired            []*FiredSpan           `protobuf:"bytes,80,rep,name=fired,proto3" json:"fired,omitempty"`                                      // version 7: contains every due time that has fired; by from_ns
+	Early            *EarlyRuns             `protobuf:"bytes,81,opt,name=early,proto3" json:"early,omitempty"`                                      // version 7; absent: there are no recent ones
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6253,7 +6504,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6266,7 +6517,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -6647,6 +6898,134 @@ func (x *JobState) GetStrayPingNs() int64 {
 	return 0
 }
 
+func (x *JobState) GetFired() []*FiredSpan {
+	if x != nil {
+		return x.Fired
+	}
+	return nil
+}
+
+func (x *JobState) GetEarly() *EarlyRuns {
+	if x != nil {
+		return x.Early
+	}
+	return nil
+}
+
+// FiredSpan is the times from_ns, from_ns + step_ns, and so on up to to_ns.
+type FiredSpan struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	FromNs        int64                  `protobuf:"varint,1,opt,name=from_ns,json=fromNs,proto3" json:"from_ns,omitempty"`
+	ToNs          int64                  `protobuf:"varint,2,opt,name=to_ns,json=toNs,proto3" json:"to_ns,omitempty"`
+	StepNs        int64                  `protobuf:"varint,3,opt,name=step_ns,json=stepNs,proto3" json:"step_ns,omitempty"` // 0: to_ns is from_ns
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FiredSpan) Reset() {
+	*x = FiredSpan{}
+	mi := &file_orrery_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FiredSpan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FiredSpan) ProtoMessage() {}
+
+func (x *FiredSpan) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
+func (*FiredSpan) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *FiredSpan) GetFromNs() int64 {
+	if x != nil {
+		return x.FromNs
+	}
+	return 0
+}
+
+func (x *FiredSpan) GetToNs() int64 {
+	if x != nil {
+		return x.ToNs
+	}
+	return 0
+}
+
+func (x *FiredSpan) GetStepNs() int64 {
+	if x != nil {
+		return x.StepNs
+	}
+	return 0
+}
+
+// EarlyRuns names the due times of a job that had fired, and were ahead again after the cluster's time stepped back.
+type EarlyRuns struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	FromNs        int64                  `protobuf:"varint,1,opt,name=from_ns,json=fromNs,proto3" json:"from_ns,omitempty"` // not after the first of them
+	ToNs          int64                  `protobuf:"varint,2,opt,name=to_ns,json=toNs,proto3" json:"to_ns,omitempty"`       // the last
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EarlyRuns) Reset() {
+	*x = EarlyRuns{}
+	mi := &file_orrery_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EarlyRuns) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EarlyRuns) ProtoMessage() {}
+
+func (x *EarlyRuns) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EarlyRuns.ProtoReflect.Descriptor instead.
+func (*EarlyRuns) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *EarlyRuns) GetFromNs() int64 {
+	if x != nil {
+		return x.FromNs
+	}
+	return 0
+}
+
+func (x *EarlyRuns) GetToNs() int64 {
+	if x != nil {
+		return x.ToNs
+	}
+	return 0
+}
+
 // FinishCheck is the promise that a job's finish_by makes next, and when to check it. Version 6.
 type FinishCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6662,7 +7041,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6674,7 +7053,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6687,7 +7066,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -6750,7 +7129,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6762,7 +7141,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6775,7 +7154,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Forecast) GetJob() string {
@@ -6854,7 +7233,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6866,7 +7245,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6879,7 +7258,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -6935,7 +7314,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6947,7 +7326,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6960,7 +7339,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -7043,7 +7422,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7055,7 +7434,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7068,7 +7447,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -7138,7 +7517,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7150,7 +7529,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7163,7 +7542,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -7210,7 +7589,7 @@ type ExecutionRecord struct {
 	Rank          uint32                 `protobuf:"varint,26,opt,name=rank,proto3" json:"rank,omitempty"`                                     // version 5: waiting executions are placed by ascending rank, then by id; 0 in earlier versions
 	Watch         *Watch                 `protobuf:"bytes,27,opt,name=watch,proto3" json:"watch,omitempty"`                                    // version 5; absent: slow alerts are off, or the usual duration is unknown
 	Missed        bool                   `protobuf:"varint,28,opt,name=missed,proto3" json:"missed,omitempty"`                                 // version 5: it did not start in time, which is reported once
-	Early         bool                   `protobuf:"varint,29,opt,name=early,proto3" json:"early,omitempty"`                                   // version 6: it ran before its due time because the cluster's clock was ahead, and was decided again
+	Early         bool                   `protobuf:"varint,29,opt,name=early,proto3" json:"early,omitempty"`                                   // version 6: its due time was ahead again after the cluster's time stepped back
 	Pause         string                 `protobuf:"bytes,30,opt,name=pause,proto3" json:"pause,omitempty"`                                    // version 6: the pause for which it was skipped
 	Date          int32                  `protobuf:"varint,35,opt,name=date,proto3" json:"date,omitempty"`                                     // version 6, as are the following: that it runs for
 	WaitsFor      []string               `protobuf:"bytes,36,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`              // the jobs that have not ended as its wait_for requires
@@ -7234,13 +7613,14 @@ type ExecutionRecord struct {
 	Scope         string                 `protobuf:"bytes,60,opt,name=scope,proto3" json:"scope,omitempty"`                                                                               // of its job when it fired
 	Elsewhere     bool                   `protobuf:"varint,61,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`                                                                      // pings start and end it, not a member
 	RunId         string                 `protobuf:"bytes,62,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`                                                                  // of these pings
+	TookNs        int64                  `protobuf:"varint,80,opt,name=took_ns,json=tookNs,proto3" json:"took_ns,omitempty"`                                                              // version 7: its run time by monotonic clocks, once it is closed; 0: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7252,7 +7632,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7265,7 +7645,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -7632,6 +8012,13 @@ func (x *ExecutionRecord) GetRunId() string {
 	return ""
 }
 
+func (x *ExecutionRecord) GetTookNs() int64 {
+	if x != nil {
+		return x.TookNs
+	}
+	return 0
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7646,7 +8033,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7658,7 +8045,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7671,7 +8058,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -7725,7 +8112,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7737,7 +8124,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7750,7 +8137,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Parent) GetJob() string {
@@ -7814,13 +8201,14 @@ type SlotRecord struct {
 	BackoffForNs  int64                  `protobuf:"varint,8,opt,name=backoff_for_ns,json=backoffForNs,proto3" json:"backoff_for_ns,omitempty"`
 	Attempts      []*AttemptRecord       `protobuf:"bytes,9,rep,name=attempts,proto3" json:"attempts,omitempty"`
 	BackoffTerm   uint64                 `protobuf:"varint,10,opt,name=backoff_term,json=backoffTerm,proto3" json:"backoff_term,omitempty"` // of the leader that stamped backoff_set_ns
+	Orphaned      bool                   `protobuf:"varint,80,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                          // version 7: see MarkOrphan; only while it runs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7832,7 +8220,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7845,7 +8233,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -7918,6 +8306,13 @@ func (x *SlotRecord) GetBackoffTerm() uint64 {
 	return 0
 }
 
+func (x *SlotRecord) GetOrphaned() bool {
+	if x != nil {
+		return x.Orphaned
+	}
+	return false
+}
+
 type AttemptRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	N             uint32                 `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
@@ -7935,7 +8330,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7947,7 +8342,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7960,7 +8355,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -8042,7 +8437,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8054,7 +8449,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8067,7 +8462,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -8136,7 +8531,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8148,7 +8543,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8161,7 +8556,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -8226,7 +8621,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8238,7 +8633,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8251,7 +8646,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -8316,7 +8711,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8328,7 +8723,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8341,7 +8736,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -8468,7 +8863,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8480,7 +8875,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8493,7 +8888,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -8532,7 +8927,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8544,7 +8939,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8557,7 +8952,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -8622,7 +9017,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8634,7 +9029,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8647,7 +9042,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -8747,7 +9142,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8759,7 +9154,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8772,7 +9167,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Booking) GetKey() string {
@@ -8866,7 +9261,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8878,7 +9273,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8891,7 +9286,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -8942,7 +9337,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8954,7 +9349,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8967,7 +9362,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -9018,7 +9413,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9030,7 +9425,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9043,7 +9438,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -9130,7 +9525,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9142,7 +9537,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9155,7 +9550,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -9191,7 +9586,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9203,7 +9598,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9216,7 +9611,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -9243,7 +9638,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9255,7 +9650,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9268,7 +9663,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -9325,7 +9720,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9337,7 +9732,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9350,7 +9745,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -9579,7 +9974,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9591,7 +9986,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9604,7 +9999,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -9683,13 +10078,15 @@ type Heartbeat struct {
 	Watching      uint64                 `protobuf:"varint,20,opt,name=watching,proto3" json:"watching,omitempty"`                                                                                                         // hash of its Watches
 	WatchProblems map[string]string      `protobuf:"bytes,21,rep,name=watch_problems,json=watchProblems,proto3" json:"watch_problems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by job
 	RunAs         string                 `protobuf:"bytes,60,opt,name=run_as,json=runAs,proto3" json:"run_as,omitempty"`                                                                                                   // as configured
+	AcceptsOffers bool                   `protobuf:"varint,80,opt,name=accepts_offers,json=acceptsOffers,proto3" json:"accepts_offers,omitempty"`                                                                          // it answers OfferAttempts
+	Lineage       []uint64               `protobuf:"varint,81,rep,packed,name=lineage,proto3" json:"lineage,omitempty"`                                                                                                    // with inventory: the latest incarnations that ran on its machine, and this one; none: not reported
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9701,7 +10098,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9714,7 +10111,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -9871,6 +10268,20 @@ func (x *Heartbeat) GetRunAs() string {
 	return ""
 }
 
+func (x *Heartbeat) GetAcceptsOffers() bool {
+	if x != nil {
+		return x.AcceptsOffers
+	}
+	return false
+}
+
+func (x *Heartbeat) GetLineage() []uint64 {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
 // HeldAttempt is an attempt that a member knows of: running, or ended and not yet
 // acknowledged.
 type HeldAttempt struct {
@@ -9883,7 +10294,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9895,7 +10306,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9908,7 +10319,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -9947,7 +10358,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9959,7 +10370,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9972,7 +10383,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -10064,7 +10475,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10076,7 +10487,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10089,7 +10500,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -10123,7 +10534,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10135,7 +10546,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10148,7 +10559,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -10218,7 +10629,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10230,7 +10641,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10243,7 +10654,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -10272,7 +10683,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10284,7 +10695,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10297,7 +10708,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -10325,7 +10736,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10337,7 +10748,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10350,7 +10761,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -10365,6 +10776,138 @@ func (x *AskLeader) GetMember() string {
 		return x.Member
 	}
 	return ""
+}
+
+// OfferAttempts: Dispatcher to Executor, while the assignment of attempts to it is being committed. Repeated
+// until OfferAccepted. It commits neither side to anything.
+type OfferAttempts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Session       uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	SentNs        int64                  `protobuf:"varint,3,opt,name=sent_ns,json=sentNs,proto3" json:"sent_ns,omitempty"` // the leader's boot-time clock; echoed in the answer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OfferAttempts) Reset() {
+	*x = OfferAttempts{}
+	mi := &file_orrery_proto_msgTypes[113]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OfferAttempts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OfferAttempts) ProtoMessage() {}
+
+func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[113]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
+func (*OfferAttempts) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{113}
+}
+
+func (x *OfferAttempts) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *OfferAttempts) GetSession() uint64 {
+	if x != nil {
+		return x.Session
+	}
+	return 0
+}
+
+func (x *OfferAttempts) GetSentNs() int64 {
+	if x != nil {
+		return x.SentNs
+	}
+	return 0
+}
+
+// OfferAccepted: Executor to Dispatcher: the member could start attempts at some time after the offer was sent.
+// Duplicated or late: an older sent_ns changes nothing.
+type OfferAccepted struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Session       uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
+	SentNs        int64                  `protobuf:"varint,4,opt,name=sent_ns,json=sentNs,proto3" json:"sent_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OfferAccepted) Reset() {
+	*x = OfferAccepted{}
+	mi := &file_orrery_proto_msgTypes[114]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OfferAccepted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OfferAccepted) ProtoMessage() {}
+
+func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[114]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
+func (*OfferAccepted) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{114}
+}
+
+func (x *OfferAccepted) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *OfferAccepted) GetSession() uint64 {
+	if x != nil {
+		return x.Session
+	}
+	return 0
+}
+
+func (x *OfferAccepted) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *OfferAccepted) GetSentNs() int64 {
+	if x != nil {
+		return x.SentNs
+	}
+	return 0
 }
 
 // RunAttempt: Dispatcher to Executor, repeated until AttemptStarted or AttemptDone. Duplicated: the
@@ -10402,7 +10945,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10414,7 +10957,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10427,7 +10970,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -10603,7 +11146,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10615,7 +11158,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10628,7 +11171,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Confinement) GetScope() string {
@@ -10665,7 +11208,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10677,7 +11220,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10690,7 +11233,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -10736,7 +11279,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10748,7 +11291,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10761,7 +11304,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -10812,7 +11355,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10824,7 +11367,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10837,7 +11380,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -10881,7 +11424,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10893,7 +11436,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10906,7 +11449,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -10943,7 +11486,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10955,7 +11498,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10968,7 +11511,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -11009,7 +11552,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11021,7 +11564,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11034,7 +11577,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -11061,7 +11604,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11073,7 +11616,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11086,7 +11629,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -11142,7 +11685,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11154,7 +11697,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11167,7 +11710,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -11243,6 +11786,7 @@ type Request struct {
 	//	*Request_ListTokens
 	//	*Request_Identify
 	//	*Request_Ping
+	//	*Request_RerunEarly
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11250,7 +11794,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11262,7 +11806,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11275,7 +11819,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Request) GetRequestId() string {
@@ -11698,6 +12242,15 @@ func (x *Request) GetPing() *PingRequest {
 	return nil
 }
 
+func (x *Request) GetRerunEarly() *JobRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_RerunEarly); ok {
+			return x.RerunEarly
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -11872,6 +12425,10 @@ type Request_Ping struct {
 	Ping *PingRequest `protobuf:"bytes,60,opt,name=ping,proto3,oneof"`
 }
 
+type Request_RerunEarly struct {
+	RerunEarly *JobRequest `protobuf:"bytes,80,opt,name=rerun_early,json=rerunEarly,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -11956,6 +12513,8 @@ func (*Request_Identify) isRequest_Body() {}
 
 func (*Request_Ping) isRequest_Body() {}
 
+func (*Request_RerunEarly) isRequest_Body() {}
+
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11967,7 +12526,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11979,7 +12538,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11992,7 +12551,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -12021,7 +12580,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12033,7 +12592,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12046,7 +12605,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -12075,7 +12634,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12087,7 +12646,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12100,7 +12659,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -12136,7 +12695,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12148,7 +12707,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12161,7 +12720,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -12190,7 +12749,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12202,7 +12761,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12215,7 +12774,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -12256,7 +12815,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12268,7 +12827,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12281,7 +12840,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *JobRequest) GetName() string {
@@ -12312,7 +12871,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12324,7 +12883,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12337,7 +12896,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -12379,7 +12938,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12391,7 +12950,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12404,7 +12963,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *RunRequest) GetName() string {
@@ -12437,7 +12996,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12449,7 +13008,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12462,7 +13021,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -12483,7 +13042,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12495,7 +13054,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12508,7 +13067,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -12547,7 +13106,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12559,7 +13118,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12572,7 +13131,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -12629,7 +13188,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12641,7 +13200,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12654,7 +13213,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -12691,7 +13250,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12703,7 +13262,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12716,7 +13275,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -12749,7 +13308,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12761,7 +13320,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12774,7 +13333,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -12795,7 +13354,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12807,7 +13366,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12820,7 +13379,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -12848,7 +13407,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12860,7 +13419,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12873,7 +13432,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -12900,13 +13459,14 @@ func (x *GetJobRequest) GetFormer() bool {
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Dropped       bool                   `protobuf:"varint,90,opt,name=dropped,proto3" json:"dropped,omitempty"` // also list the dropped writes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12918,7 +13478,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12931,12 +13491,19 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
 	if x != nil {
 		return x.Consistent
+	}
+	return false
+}
+
+func (x *StatusRequest) GetDropped() bool {
+	if x != nil {
+		return x.Dropped
 	}
 	return false
 }
@@ -12952,7 +13519,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12964,7 +13531,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12977,7 +13544,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -12999,7 +13566,7 @@ type ListJobsRequest struct {
 	Consistent bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
 	Query      string                 `protobuf:"bytes,2,opt,name=query,proto3" json:"query,omitempty"`                                                                                 // in name or display name
 	Metadata   map[string]string      `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // all must match
-	Status     string                 `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`                                                                               // success, failed, untriggered, unplaced; "" any
+	Status     string                 `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`                                                                               // success, failed, untriggered, unplaced, early; "" any
 	Disabled   uint32                 `protobuf:"varint,5,opt,name=disabled,proto3" json:"disabled,omitempty"`                                                                          // 0 any, 1 only disabled, 2 only enabled
 	Sort       string                 `protobuf:"bytes,6,opt,name=sort,proto3" json:"sort,omitempty"`                                                                                   // name display_name schedule owner success_count error_count last_success last_error last_run next; "" name
 	Descending bool                   `protobuf:"varint,7,opt,name=descending,proto3" json:"descending,omitempty"`
@@ -13020,7 +13587,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13032,7 +13599,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13045,7 +13612,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -13180,7 +13747,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13192,7 +13759,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13205,7 +13772,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -13240,7 +13807,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13252,7 +13819,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13265,7 +13832,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -13294,7 +13861,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13306,7 +13873,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13319,7 +13886,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -13368,7 +13935,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13380,7 +13947,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13393,7 +13960,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -13526,7 +14093,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13538,7 +14105,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13551,7 +14118,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -13589,7 +14156,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13601,7 +14168,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13614,7 +14181,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -13670,7 +14237,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13682,7 +14249,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13695,7 +14262,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *BookRequest) GetName() string {
@@ -13782,7 +14349,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13794,7 +14361,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13807,7 +14374,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *PingRequest) GetName() string {
@@ -13924,7 +14491,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13936,7 +14503,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13949,7 +14516,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -14013,7 +14580,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14025,7 +14592,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14038,7 +14605,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -14079,7 +14646,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14091,7 +14658,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14104,7 +14671,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -14173,7 +14740,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14185,7 +14752,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14198,7 +14765,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -14245,13 +14812,14 @@ type Response struct {
 	Tokens        []*TokenRecord         `protobuf:"bytes,35,rep,name=tokens,proto3" json:"tokens,omitempty"`       // without hashes
 	Grants        []*Grant               `protobuf:"bytes,36,rep,name=grants,proto3" json:"grants,omitempty"`       // identify: the highest role in each scope, by scope
 	Scoped        bool                   `protobuf:"varint,37,opt,name=scoped,proto3" json:"scoped,omitempty"`      // with status and identify: a scope is defined, so nobody is anonymous
+	Dropped       []*DroppedWrite        `protobuf:"bytes,90,rep,name=dropped,proto3" json:"dropped,omitempty"`     // with status, on request: by job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14263,7 +14831,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14276,7 +14844,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -14475,6 +15043,13 @@ func (x *Response) GetScoped() bool {
 	return false
 }
 
+func (x *Response) GetDropped() []*DroppedWrite {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
 // JobRuns holds the current and latest runs of a job.
 type JobRuns struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14489,7 +15064,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14501,7 +15076,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14514,7 +15089,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -14564,7 +15139,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14576,7 +15151,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14589,7 +15164,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -14622,13 +15197,14 @@ type Run struct {
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	StartedNs     int64                  `protobuf:"varint,5,opt,name=started_ns,json=startedNs,proto3" json:"started_ns,omitempty"` // 0: it ended without starting
 	ClosedNs      int64                  `protobuf:"varint,6,opt,name=closed_ns,json=closedNs,proto3" json:"closed_ns,omitempty"`
+	TookNs        int64                  `protobuf:"varint,80,opt,name=took_ns,json=tookNs,proto3" json:"took_ns,omitempty"` // as in ExecutionRecord
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14640,7 +15216,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14653,7 +15229,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *Run) GetId() uint64 {
@@ -14698,6 +15274,13 @@ func (x *Run) GetClosedNs() int64 {
 	return 0
 }
 
+func (x *Run) GetTookNs() int64 {
+	if x != nil {
+		return x.TookNs
+	}
+	return 0
+}
+
 type Count struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Jobs          uint64                 `protobuf:"varint,1,opt,name=jobs,proto3" json:"jobs,omitempty"`
@@ -14713,6 +15296,7 @@ type Count struct {
 	Awaiting      uint64                 `protobuf:"varint,11,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                   // that wait for other jobs
 	Backfills     uint64                 `protobuf:"varint,12,opt,name=backfills,proto3" json:"backfills,omitempty"`                 // that wait for their turn in a backfill
 	Bookings      uint64                 `protobuf:"varint,20,opt,name=bookings,proto3" json:"bookings,omitempty"`                   // waiting, running or done
+	Orphaned      []uint64               `protobuf:"varint,80,rep,packed,name=orphaned,proto3" json:"orphaned,omitempty"`            // executions with an orphaned attempt; the first hundred
 	BothSides     []string               `protobuf:"bytes,60,rep,name=both_sides,json=bothSides,proto3" json:"both_sides,omitempty"` // jobs that members run, and that were pinged within a day; the first hundred
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -14720,7 +15304,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14732,7 +15316,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14745,7 +15329,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -14839,6 +15423,13 @@ func (x *Count) GetBookings() uint64 {
 	return 0
 }
 
+func (x *Count) GetOrphaned() []uint64 {
+	if x != nil {
+		return x.Orphaned
+	}
+	return nil
+}
+
 func (x *Count) GetBothSides() []string {
 	if x != nil {
 		return x.BothSides
@@ -14857,7 +15448,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14869,7 +15460,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14882,7 +15473,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -14916,7 +15507,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14928,7 +15519,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14941,7 +15532,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *SecretView) GetName() string {
@@ -15018,7 +15609,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15030,7 +15621,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15043,7 +15634,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -15121,7 +15712,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15133,7 +15724,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15146,7 +15737,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -15191,7 +15782,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15203,7 +15794,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15216,7 +15807,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -15267,7 +15858,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15279,7 +15870,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15292,7 +15883,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -15335,7 +15926,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15347,7 +15938,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15360,7 +15951,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -15632,7 +16223,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x87\x0e\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xfb\x0e\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -15678,7 +16269,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repair\x128\n" +
 	"\vwrite_token\x182 \x01(\v2\x15.orrery.v1.WriteTokenH\x00R\n" +
 	"writeToken\x12%\n" +
-	"\x04ping\x18< \x01(\v2\x0f.orrery.v1.PingH\x00R\x04pingB\x06\n" +
+	"\x04ping\x18< \x01(\v2\x0f.orrery.v1.PingH\x00R\x04ping\x128\n" +
+	"\vmark_orphan\x18P \x01(\v2\x15.orrery.v1.MarkOrphanH\x00R\n" +
+	"markOrphan\x128\n" +
+	"\vrerun_early\x18Q \x01(\v2\x15.orrery.v1.RerunEarlyH\x00R\n" +
+	"rerunEarlyB\x06\n" +
 	"\x04body\"\xb0\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -15817,7 +16412,17 @@ const file_orrery_proto_rawDesc = "" +
 	"\bLostItem\x12/\n" +
 	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1c\n" +
-	"\tunstarted\x18\x03 \x01(\bR\tunstarted\">\n" +
+	"\tunstarted\x18\x03 \x01(\bR\tunstarted\"Q\n" +
+	"\n" +
+	"MarkOrphan\x12/\n" +
+	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x12\n" +
+	"\x04undo\x18\x02 \x01(\bR\x04undo\"\xa4\x01\n" +
+	"\n" +
+	"RerunEarly\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
+	"\x04base\x18\x02 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12*\n" +
+	"\x05early\x18\x03 \x01(\v2\x14.orrery.v1.EarlyRunsR\x05early\x120\n" +
+	"\x06passed\x18\x04 \x01(\v2\x18.orrery.v1.StartBackfillR\x06passed\">\n" +
 	"\x06Cancel\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x8d\x03\n" +
@@ -15845,9 +16450,19 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06paused\x18\x01 \x01(\bR\x06paused\x12\x16\n" +
 	"\x06writes\x18\x02 \x01(\bR\x06writes\x12\x1d\n" +
 	"\n" +
-	"for_writes\x18\x03 \x01(\bR\tforWrites\"(\n" +
+	"for_writes\x18\x03 \x01(\bR\tforWrites\"u\n" +
 	"\fRaiseVersion\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\rR\aversion\" \n" +
+	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
+	"\aoffered\x18Z \x01(\rR\aoffered\x121\n" +
+	"\adropped\x18[ \x03(\v2\x17.orrery.v1.DroppedWriteR\adropped\"\xa9\x01\n" +
+	"\fDroppedWrite\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x13\n" +
+	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x18\n" +
+	"\adeleted\x18\x03 \x01(\bR\adeleted\x12.\n" +
+	"\n" +
+	"definition\x18\x04 \x01(\v2\x0e.orrery.v1.JobR\n" +
+	"definition\x12(\n" +
+	"\x05found\x18\x05 \x01(\v2\x12.orrery.v1.JobBaseR\x05found\" \n" +
 	"\fClearHistory\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"c\n" +
 	"\tPutSecret\x12\x12\n" +
@@ -15948,7 +16563,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05admin\x18\b \x01(\bR\x05admin\x12)\n" +
 	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12*\n" +
 	"\x11triggers_since_ns\x18\n" +
-	" \x03(\x03R\x0ftriggersSinceNs\"\x92\r\n" +
+	" \x03(\x03R\x0ftriggersSinceNs\"\xea\r\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -16010,7 +16625,16 @@ const file_orrery_proto_rawDesc = "" +
 	"\aping_ns\x18= \x01(\x03R\x06pingNs\x12\x1f\n" +
 	"\vping_digest\x18> \x01(\x04R\n" +
 	"pingDigest\x12\"\n" +
-	"\rstray_ping_ns\x18? \x01(\x03R\vstrayPingNs\"\x8d\x01\n" +
+	"\rstray_ping_ns\x18? \x01(\x03R\vstrayPingNs\x12*\n" +
+	"\x05fired\x18P \x03(\v2\x14.orrery.v1.FiredSpanR\x05fired\x12*\n" +
+	"\x05early\x18Q \x01(\v2\x14.orrery.v1.EarlyRunsR\x05early\"R\n" +
+	"\tFiredSpan\x12\x17\n" +
+	"\afrom_ns\x18\x01 \x01(\x03R\x06fromNs\x12\x13\n" +
+	"\x05to_ns\x18\x02 \x01(\x03R\x04toNs\x12\x17\n" +
+	"\astep_ns\x18\x03 \x01(\x03R\x06stepNs\"9\n" +
+	"\tEarlyRuns\x12\x17\n" +
+	"\afrom_ns\x18\x01 \x01(\x03R\x06fromNs\x12\x13\n" +
+	"\x05to_ns\x18\x02 \x01(\x03R\x04toNs\"\x8d\x01\n" +
 	"\vFinishCheck\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12\x19\n" +
@@ -16059,7 +16683,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04ends\x18\b \x03(\rR\x04ends\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xb8\r\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xd1\r\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -16121,7 +16745,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\aresults\x187 \x03(\v2'.orrery.v1.ExecutionRecord.ResultsEntryR\aresults\x12\x14\n" +
 	"\x05scope\x18< \x01(\tR\x05scope\x12\x1c\n" +
 	"\telsewhere\x18= \x01(\bR\telsewhere\x12\x15\n" +
-	"\x06run_id\x18> \x01(\tR\x05runId\x1aM\n" +
+	"\x06run_id\x18> \x01(\tR\x05runId\x12\x17\n" +
+	"\atook_ns\x18P \x01(\x03R\x06tookNs\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -16144,7 +16769,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\bleft_out\x18\a \x03(\tR\aleftOut\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbf\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdb\x02\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -16157,7 +16782,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0ebackoff_for_ns\x18\b \x01(\x03R\fbackoffForNs\x124\n" +
 	"\battempts\x18\t \x03(\v2\x18.orrery.v1.AttemptRecordR\battempts\x12!\n" +
 	"\fbackoff_term\x18\n" +
-	" \x01(\x04R\vbackoffTerm\"\xf8\x01\n" +
+	" \x01(\x04R\vbackoffTerm\x12\x1a\n" +
+	"\borphaned\x18P \x01(\bR\borphaned\"\xf8\x01\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -16329,7 +16955,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\xc4\x06\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\x85\a\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -16354,7 +16980,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\fknows_params\x18\x13 \x01(\bR\vknowsParams\x12\x1a\n" +
 	"\bwatching\x18\x14 \x01(\x04R\bwatching\x12N\n" +
 	"\x0ewatch_problems\x18\x15 \x03(\v2'.orrery.v1.Heartbeat.WatchProblemsEntryR\rwatchProblems\x12\x15\n" +
-	"\x06run_as\x18< \x01(\tR\x05runAs\x1a<\n" +
+	"\x06run_as\x18< \x01(\tR\x05runAs\x12%\n" +
+	"\x0eaccepts_offers\x18P \x01(\bR\racceptsOffers\x12\x18\n" +
+	"\alineage\x18Q \x03(\x04R\alineage\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a@\n" +
@@ -16405,7 +17033,16 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\"7\n" +
 	"\tAskLeader\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
-	"\x06member\x18\x02 \x01(\tR\x06member\"\xac\b\n" +
+	"\x06member\x18\x02 \x01(\tR\x06member\"V\n" +
+	"\rOfferAttempts\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
+	"\asession\x18\x02 \x01(\x04R\asession\x12\x17\n" +
+	"\asent_ns\x18\x03 \x01(\x03R\x06sentNs\"n\n" +
+	"\rOfferAccepted\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
+	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
+	"\x06member\x18\x03 \x01(\tR\x06member\x12\x17\n" +
+	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\"\xac\b\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -16488,7 +17125,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xb1\x14\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xeb\x14\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -16547,7 +17184,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\vlist_tokens\x184 \x01(\v2\x1c.orrery.v1.ListTokensRequestH\x00R\n" +
 	"listTokens\x128\n" +
 	"\bidentify\x185 \x01(\v2\x1a.orrery.v1.IdentifyRequestH\x00R\bidentify\x12,\n" +
-	"\x04ping\x18< \x01(\v2\x16.orrery.v1.PingRequestH\x00R\x04pingB\x06\n" +
+	"\x04ping\x18< \x01(\v2\x16.orrery.v1.PingRequestH\x00R\x04ping\x128\n" +
+	"\vrerun_early\x18P \x01(\v2\x15.orrery.v1.JobRequestH\x00R\n" +
+	"rerunEarlyB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -16623,11 +17262,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x02 \x01(\bR\n" +
 	"consistent\x12\x16\n" +
-	"\x06former\x18\x03 \x01(\bR\x06former\"/\n" +
+	"\x06former\x18\x03 \x01(\bR\x06former\"I\n" +
 	"\rStatusRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
-	"consistent\"B\n" +
+	"consistent\x12\x18\n" +
+	"\adropped\x18Z \x01(\bR\adropped\"B\n" +
 	"\fStatsRequest\x12\x12\n" +
 	"\x04days\x18\x01 \x01(\rR\x04days\x12\x1e\n" +
 	"\n" +
@@ -16767,7 +17407,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xc0\b\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xf3\b\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -16799,7 +17439,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x1f \x03(\v2\x10.orrery.v1.ValueR\x06values\x12.\n" +
 	"\x06tokens\x18# \x03(\v2\x16.orrery.v1.TokenRecordR\x06tokens\x12(\n" +
 	"\x06grants\x18$ \x03(\v2\x10.orrery.v1.GrantR\x06grants\x12\x16\n" +
-	"\x06scoped\x18% \x01(\bR\x06scoped\"\x9e\x01\n" +
+	"\x06scoped\x18% \x01(\bR\x06scoped\x121\n" +
+	"\adropped\x18Z \x03(\v2\x17.orrery.v1.DroppedWriteR\adropped\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
@@ -16809,7 +17450,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Streak\x12\x19\n" +
 	"\bsince_ns\x18\x01 \x01(\x03R\asinceNs\x12\x1a\n" +
 	"\bfailures\x18\x02 \x01(\x04R\bfailures\x12\x10\n" +
-	"\x03cut\x18\x03 \x01(\bR\x03cut\"\x99\x01\n" +
+	"\x03cut\x18\x03 \x01(\bR\x03cut\"\xb2\x01\n" +
 	"\x03Run\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\rR\x05state\x12\x18\n" +
@@ -16817,7 +17458,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
 	"started_ns\x18\x05 \x01(\x03R\tstartedNs\x12\x1b\n" +
-	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\"\x82\x03\n" +
+	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\x12\x17\n" +
+	"\atook_ns\x18P \x01(\x03R\x06tookNs\"\x9e\x03\n" +
 	"\x05Count\x12\x12\n" +
 	"\x04jobs\x18\x01 \x01(\x04R\x04jobs\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\x04R\bdisabled\x12\x18\n" +
@@ -16833,7 +17475,8 @@ const file_orrery_proto_rawDesc = "" +
 	" \x03(\x04R\bfailures\x12\x1a\n" +
 	"\bawaiting\x18\v \x01(\x04R\bawaiting\x12\x1c\n" +
 	"\tbackfills\x18\f \x01(\x04R\tbackfills\x12\x1a\n" +
-	"\bbookings\x18\x14 \x01(\x04R\bbookings\x12\x1d\n" +
+	"\bbookings\x18\x14 \x01(\x04R\bbookings\x12\x1a\n" +
+	"\borphaned\x18P \x03(\x04R\borphaned\x12\x1d\n" +
 	"\n" +
 	"both_sides\x18< \x03(\tR\tbothSides\"4\n" +
 	"\bReadyJob\x12\x12\n" +
@@ -16893,7 +17536,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 192)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 199)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Param)(nil),                 // 1: orrery.v1.Param
@@ -16948,175 +17591,182 @@ var file_orrery_proto_goTypes = []any{
 	(*FinishItem)(nil),            // 50: orrery.v1.FinishItem
 	(*Lost)(nil),                  // 51: orrery.v1.Lost
 	(*LostItem)(nil),              // 52: orrery.v1.LostItem
-	(*Cancel)(nil),                // 53: orrery.v1.Cancel
-	(*Forget)(nil),                // 54: orrery.v1.Forget
-	(*ExpiredJob)(nil),            // 55: orrery.v1.ExpiredJob
-	(*Slow)(nil),                  // 56: orrery.v1.Slow
-	(*SetClusterConfig)(nil),      // 57: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),             // 58: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),          // 59: orrery.v1.RaiseVersion
-	(*ClearHistory)(nil),          // 60: orrery.v1.ClearHistory
-	(*PutSecret)(nil),             // 61: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),          // 62: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),            // 63: orrery.v1.WriteToken
-	(*Note)(nil),                  // 64: orrery.v1.Note
-	(*MoveDue)(nil),               // 65: orrery.v1.MoveDue
-	(*MovedDue)(nil),              // 66: orrery.v1.MovedDue
-	(*SetClock)(nil),              // 67: orrery.v1.SetClock
-	(*Drained)(nil),               // 68: orrery.v1.Drained
-	(*Answer)(nil),                // 69: orrery.v1.Answer
-	(*StateMeta)(nil),             // 70: orrery.v1.StateMeta
-	(*JobRecord)(nil),             // 71: orrery.v1.JobRecord
-	(*JobState)(nil),              // 72: orrery.v1.JobState
-	(*FinishCheck)(nil),           // 73: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 74: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 75: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 76: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 77: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 78: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 79: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 80: orrery.v1.Watch
-	(*Parent)(nil),                // 81: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 82: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 83: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 84: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 85: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 86: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 87: orrery.v1.Notification
-	(*DayCount)(nil),              // 88: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 89: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),           // 90: orrery.v1.TokenRecord
-	(*Booking)(nil),               // 91: orrery.v1.Booking
-	(*NamedRecord)(nil),           // 92: orrery.v1.NamedRecord
-	(*Catalog)(nil),               // 93: orrery.v1.Catalog
-	(*AuditRecord)(nil),           // 94: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 95: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 96: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 97: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 98: orrery.v1.Event
-	(*Envelope)(nil),              // 99: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 100: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 101: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 102: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),               // 103: orrery.v1.Watches
-	(*WatchedTrigger)(nil),        // 104: orrery.v1.WatchedTrigger
-	(*NotLeader)(nil),             // 105: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 106: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 107: orrery.v1.AskLeader
-	(*RunAttempt)(nil),            // 108: orrery.v1.RunAttempt
-	(*Confinement)(nil),           // 109: orrery.v1.Confinement
-	(*AttemptStarted)(nil),        // 110: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 111: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 112: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 113: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 114: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 115: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 116: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 117: orrery.v1.ClientReply
-	(*Request)(nil),               // 118: orrery.v1.Request
-	(*ListTokensRequest)(nil),     // 119: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),       // 120: orrery.v1.IdentifyRequest
-	(*WriteJobsRequest)(nil),      // 121: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 122: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 123: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 124: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 125: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 126: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 127: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 128: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 129: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 130: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 131: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 132: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 133: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 134: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 135: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 136: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 137: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 138: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 139: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 140: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 141: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 142: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 143: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),           // 144: orrery.v1.BookRequest
-	(*PingRequest)(nil),           // 145: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),   // 146: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),    // 147: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),      // 148: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 149: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 150: orrery.v1.Response
-	(*JobRuns)(nil),               // 151: orrery.v1.JobRuns
-	(*Streak)(nil),                // 152: orrery.v1.Streak
-	(*Run)(nil),                   // 153: orrery.v1.Run
-	(*Count)(nil),                 // 154: orrery.v1.Count
-	(*ReadyJob)(nil),              // 155: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 156: orrery.v1.SecretView
-	(*ResourceUse)(nil),           // 157: orrery.v1.ResourceUse
-	(*ResourceUser)(nil),          // 158: orrery.v1.ResourceUser
-	(*NamedView)(nil),             // 159: orrery.v1.NamedView
-	(*JobView)(nil),               // 160: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 161: orrery.v1.NotedAttempt
-	nil,                           // 162: orrery.v1.Job.TagsEntry
-	nil,                           // 163: orrery.v1.Job.MetadataEntry
-	nil,                           // 164: orrery.v1.Job.LabelsEntry
-	nil,                           // 165: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 166: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 167: orrery.v1.Job.ParamsEntry
-	nil,                           // 168: orrery.v1.Job.UsesEntry
-	nil,                           // 169: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 170: orrery.v1.Values.PlainEntry
-	nil,                           // 171: orrery.v1.Values.SealedEntry
-	nil,                           // 172: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 173: orrery.v1.Processor.ConfigEntry
-	nil,                           // 174: orrery.v1.Scope.MembersEntry
-	nil,                           // 175: orrery.v1.Pause.MembersEntry
-	nil,                           // 176: orrery.v1.Result.ResultsEntry
-	nil,                           // 177: orrery.v1.Repair.ResultsEntry
-	nil,                           // 178: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 179: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 180: orrery.v1.Parent.ResultsEntry
-	nil,                           // 181: orrery.v1.Notification.SecretsEntry
-	nil,                           // 182: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                           // 183: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                           // 184: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                           // 185: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                           // 186: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 187: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 188: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 189: orrery.v1.Confinement.MembersEntry
-	nil,                           // 190: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 191: orrery.v1.ListJobsRequest.LabelsEntry
+	(*MarkOrphan)(nil),            // 53: orrery.v1.MarkOrphan
+	(*RerunEarly)(nil),            // 54: orrery.v1.RerunEarly
+	(*Cancel)(nil),                // 55: orrery.v1.Cancel
+	(*Forget)(nil),                // 56: orrery.v1.Forget
+	(*ExpiredJob)(nil),            // 57: orrery.v1.ExpiredJob
+	(*Slow)(nil),                  // 58: orrery.v1.Slow
+	(*SetClusterConfig)(nil),      // 59: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),             // 60: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),          // 61: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),          // 62: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),          // 63: orrery.v1.ClearHistory
+	(*PutSecret)(nil),             // 64: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),          // 65: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),            // 66: orrery.v1.WriteToken
+	(*Note)(nil),                  // 67: orrery.v1.Note
+	(*MoveDue)(nil),               // 68: orrery.v1.MoveDue
+	(*MovedDue)(nil),              // 69: orrery.v1.MovedDue
+	(*SetClock)(nil),              // 70: orrery.v1.SetClock
+	(*Drained)(nil),               // 71: orrery.v1.Drained
+	(*Answer)(nil),                // 72: orrery.v1.Answer
+	(*StateMeta)(nil),             // 73: orrery.v1.StateMeta
+	(*JobRecord)(nil),             // 74: orrery.v1.JobRecord
+	(*JobState)(nil),              // 75: orrery.v1.JobState
+	(*FiredSpan)(nil),             // 76: orrery.v1.FiredSpan
+	(*EarlyRuns)(nil),             // 77: orrery.v1.EarlyRuns
+	(*FinishCheck)(nil),           // 78: orrery.v1.FinishCheck
+	(*Forecast)(nil),              // 79: orrery.v1.Forecast
+	(*ForecastStep)(nil),          // 80: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),        // 81: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),           // 82: orrery.v1.BackfillJob
+	(*Spans)(nil),                 // 83: orrery.v1.Spans
+	(*ExecutionRecord)(nil),       // 84: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                 // 85: orrery.v1.Watch
+	(*Parent)(nil),                // 86: orrery.v1.Parent
+	(*SlotRecord)(nil),            // 87: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),         // 88: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),             // 89: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),            // 90: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),         // 91: orrery.v1.RequestRecord
+	(*Notification)(nil),          // 92: orrery.v1.Notification
+	(*DayCount)(nil),              // 93: orrery.v1.DayCount
+	(*SecretRecord)(nil),          // 94: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),           // 95: orrery.v1.TokenRecord
+	(*Booking)(nil),               // 96: orrery.v1.Booking
+	(*NamedRecord)(nil),           // 97: orrery.v1.NamedRecord
+	(*Catalog)(nil),               // 98: orrery.v1.Catalog
+	(*AuditRecord)(nil),           // 99: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),        // 100: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),         // 101: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),       // 102: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                 // 103: orrery.v1.Event
+	(*Envelope)(nil),              // 104: orrery.v1.Envelope
+	(*Heartbeat)(nil),             // 105: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),           // 106: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),      // 107: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),               // 108: orrery.v1.Watches
+	(*WatchedTrigger)(nil),        // 109: orrery.v1.WatchedTrigger
+	(*NotLeader)(nil),             // 110: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 111: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 112: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),         // 113: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),         // 114: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),            // 115: orrery.v1.RunAttempt
+	(*Confinement)(nil),           // 116: orrery.v1.Confinement
+	(*AttemptStarted)(nil),        // 117: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 118: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 119: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 120: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 121: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 122: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 123: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 124: orrery.v1.ClientReply
+	(*Request)(nil),               // 125: orrery.v1.Request
+	(*ListTokensRequest)(nil),     // 126: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),       // 127: orrery.v1.IdentifyRequest
+	(*WriteJobsRequest)(nil),      // 128: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 129: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 130: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 131: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 132: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 133: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 134: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 135: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 136: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 137: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 138: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 139: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 140: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 141: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 142: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 143: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 144: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 145: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 146: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 147: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 148: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 149: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 150: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),           // 151: orrery.v1.BookRequest
+	(*PingRequest)(nil),           // 152: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),   // 153: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),    // 154: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),      // 155: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 156: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 157: orrery.v1.Response
+	(*JobRuns)(nil),               // 158: orrery.v1.JobRuns
+	(*Streak)(nil),                // 159: orrery.v1.Streak
+	(*Run)(nil),                   // 160: orrery.v1.Run
+	(*Count)(nil),                 // 161: orrery.v1.Count
+	(*ReadyJob)(nil),              // 162: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 163: orrery.v1.SecretView
+	(*ResourceUse)(nil),           // 164: orrery.v1.ResourceUse
+	(*ResourceUser)(nil),          // 165: orrery.v1.ResourceUser
+	(*NamedView)(nil),             // 166: orrery.v1.NamedView
+	(*JobView)(nil),               // 167: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 168: orrery.v1.NotedAttempt
+	nil,                           // 169: orrery.v1.Job.TagsEntry
+	nil,                           // 170: orrery.v1.Job.MetadataEntry
+	nil,                           // 171: orrery.v1.Job.LabelsEntry
+	nil,                           // 172: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 173: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 174: orrery.v1.Job.ParamsEntry
+	nil,                           // 175: orrery.v1.Job.UsesEntry
+	nil,                           // 176: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 177: orrery.v1.Values.PlainEntry
+	nil,                           // 178: orrery.v1.Values.SealedEntry
+	nil,                           // 179: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 180: orrery.v1.Processor.ConfigEntry
+	nil,                           // 181: orrery.v1.Scope.MembersEntry
+	nil,                           // 182: orrery.v1.Pause.MembersEntry
+	nil,                           // 183: orrery.v1.Result.ResultsEntry
+	nil,                           // 184: orrery.v1.Repair.ResultsEntry
+	nil,                           // 185: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 186: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 187: orrery.v1.Parent.ResultsEntry
+	nil,                           // 188: orrery.v1.Notification.SecretsEntry
+	nil,                           // 189: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                           // 190: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                           // 191: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                           // 192: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                           // 193: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 194: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 195: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 196: orrery.v1.Confinement.MembersEntry
+	nil,                           // 197: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 198: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	162, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	163, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	164, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	169, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	170, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	171, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	165, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	166, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	172, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	173, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	167, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	174, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	168, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	169, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	170, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	171, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	175, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	176, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	177, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	178, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	172, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	173, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	179, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	180, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	174, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	181, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	5,   // 24: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	175, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	182, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	17,  // 26: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	176, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	183, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 28: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	22,  // 29: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	23,  // 30: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -17128,20 +17778,20 @@ var file_orrery_proto_depIdxs = []int32{
 	46,  // 36: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
 	49,  // 37: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
 	51,  // 38: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	53,  // 39: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	54,  // 40: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	57,  // 41: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	58,  // 42: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	59,  // 43: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	68,  // 44: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	60,  // 45: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	61,  // 46: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	62,  // 47: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	64,  // 48: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	65,  // 49: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	56,  // 50: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	55,  // 39: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	56,  // 40: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	59,  // 41: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	60,  // 42: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	61,  // 43: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	71,  // 44: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	63,  // 45: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	64,  // 46: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	65,  // 47: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	67,  // 48: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	68,  // 49: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	58,  // 50: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
 	27,  // 51: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	67,  // 52: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	70,  // 52: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
 	26,  // 53: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
 	38,  // 54: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
 	39,  // 55: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
@@ -17149,212 +17799,225 @@ var file_orrery_proto_depIdxs = []int32{
 	42,  // 57: orrery.v1.Command.book:type_name -> orrery.v1.Book
 	44,  // 58: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
 	40,  // 59: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	63,  // 60: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	66,  // 60: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	43,  // 61: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	0,   // 62: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	24,  // 63: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	16,  // 64: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	28,  // 65: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	11,  // 66: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	25,  // 67: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	29,  // 68: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	24,  // 69: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	16,  // 70: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	24,  // 71: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	16,  // 72: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	32,  // 73: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	16,  // 74: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	33,  // 75: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	36,  // 76: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	45,  // 77: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	37,  // 78: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	35,  // 79: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	33,  // 80: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	24,  // 81: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	3,   // 82: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	3,   // 83: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	37,  // 84: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	129, // 85: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	177, // 86: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	74,  // 87: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	73,  // 88: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	144, // 89: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	24,  // 90: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	145, // 91: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	24,  // 92: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	16,  // 93: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	47,  // 94: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	48,  // 95: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	33,  // 96: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	50,  // 97: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	19,  // 98: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 99: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	52,  // 100: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	19,  // 101: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	55,  // 102: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	15,  // 103: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	90,  // 104: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	66,  // 105: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	15,  // 106: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 107: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	23,  // 108: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	78,  // 109: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	78,  // 110: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	73,  // 111: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	74,  // 112: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	75,  // 113: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	129, // 114: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	77,  // 115: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	39,  // 116: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	23,  // 117: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	81,  // 118: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	82,  // 119: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	80,  // 120: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 121: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 122: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	23,  // 123: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	178, // 124: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	179, // 125: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	180, // 126: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	83,  // 127: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	18,  // 128: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	45,  // 129: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	81,  // 130: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 131: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	81,  // 132: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 133: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	69,  // 134: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 135: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	79,  // 136: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	181, // 137: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	74,  // 138: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	23,  // 139: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	23,  // 140: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	3,   // 141: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	23,  // 142: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	11,  // 143: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	23,  // 144: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	92,  // 145: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	15,  // 146: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	23,  // 147: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	19,  // 148: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	101, // 149: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	182, // 150: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	183, // 151: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	19,  // 152: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	104, // 153: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 154: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	184, // 155: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	185, // 156: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	109, // 157: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	19,  // 158: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	186, // 159: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	187, // 160: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	81,  // 161: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	188, // 162: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 163: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	109, // 164: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	189, // 165: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	19,  // 166: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 167: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 168: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 169: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 170: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 171: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	118, // 172: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	150, // 173: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	23,  // 174: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	123, // 175: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	124, // 176: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	125, // 177: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	126, // 178: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	132, // 179: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	133, // 180: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	57,  // 181: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	134, // 182: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	137, // 183: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	141, // 184: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	149, // 185: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	128, // 186: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	135, // 187: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	127, // 188: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	136, // 189: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	61,  // 190: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	62,  // 191: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	142, // 192: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	64,  // 193: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	148, // 194: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	137, // 195: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	138, // 196: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	139, // 197: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	140, // 198: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	121, // 199: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	122, // 200: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	26,  // 201: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	143, // 202: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	126, // 203: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	129, // 204: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	39,  // 205: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	130, // 206: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	131, // 207: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	144, // 208: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	44,  // 209: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	146, // 210: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	147, // 211: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	40,  // 212: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	63,  // 213: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	119, // 214: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	120, // 215: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	145, // 216: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	123, // 217: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	124, // 218: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 219: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	28,  // 220: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 221: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 222: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	190, // 223: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	191, // 224: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 225: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	69,  // 226: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	160, // 227: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	79,  // 228: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 229: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	88,  // 230: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	156, // 231: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	94,  // 232: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	151, // 233: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	154, // 234: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	159, // 235: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	76,  // 236: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	74,  // 237: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	91,  // 238: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	157, // 239: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 240: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	90,  // 241: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 242: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	153, // 243: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	152, // 244: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	155, // 245: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	23,  // 246: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	158, // 247: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	158, // 248: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	92,  // 249: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	92,  // 250: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	71,  // 251: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	72,  // 252: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	71,  // 253: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	108, // 254: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 255: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 256: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 257: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 258: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 259: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 260: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	261, // [261:261] is the sub-list for method output_type
-	261, // [261:261] is the sub-list for method input_type
-	261, // [261:261] is the sub-list for extension type_name
-	261, // [261:261] is the sub-list for extension extendee
-	0,   // [0:261] is the sub-list for field type_name
+	53,  // 62: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
+	54,  // 63: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
+	0,   // 64: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	24,  // 65: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	16,  // 66: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	28,  // 67: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	11,  // 68: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	25,  // 69: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	29,  // 70: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	24,  // 71: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	16,  // 72: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	24,  // 73: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	16,  // 74: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	32,  // 75: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	16,  // 76: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	33,  // 77: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	36,  // 78: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	45,  // 79: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	37,  // 80: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	35,  // 81: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	33,  // 82: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	24,  // 83: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	3,   // 84: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	3,   // 85: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	37,  // 86: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	136, // 87: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	184, // 88: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	79,  // 89: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	78,  // 90: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	151, // 91: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	24,  // 92: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	152, // 93: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	24,  // 94: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	16,  // 95: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	47,  // 96: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	48,  // 97: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	33,  // 98: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	50,  // 99: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	19,  // 100: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 101: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	52,  // 102: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	19,  // 103: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 104: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 105: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	77,  // 106: orrery.v1.RerunEarly.early:type_name -> orrery.v1.EarlyRuns
+	38,  // 107: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	57,  // 108: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	15,  // 109: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	62,  // 110: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 111: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	24,  // 112: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	95,  // 113: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	69,  // 114: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	15,  // 115: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	0,   // 116: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	23,  // 117: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	83,  // 118: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	83,  // 119: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	78,  // 120: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	79,  // 121: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	76,  // 122: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	77,  // 123: orrery.v1.JobState.early:type_name -> orrery.v1.EarlyRuns
+	80,  // 124: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	136, // 125: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	82,  // 126: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	39,  // 127: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	23,  // 128: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	86,  // 129: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	87,  // 130: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	85,  // 131: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 132: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 133: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	23,  // 134: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	185, // 135: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	186, // 136: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	187, // 137: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	88,  // 138: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	18,  // 139: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	45,  // 140: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	86,  // 141: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 142: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	86,  // 143: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 144: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	72,  // 145: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 146: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	84,  // 147: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	188, // 148: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	79,  // 149: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	23,  // 150: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	23,  // 151: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	3,   // 152: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	23,  // 153: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	11,  // 154: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	23,  // 155: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	97,  // 156: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	15,  // 157: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	23,  // 158: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	19,  // 159: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	106, // 160: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	189, // 161: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	190, // 162: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	19,  // 163: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	109, // 164: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 165: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	191, // 166: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	192, // 167: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	116, // 168: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	19,  // 169: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	193, // 170: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	194, // 171: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	86,  // 172: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	195, // 173: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 174: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	116, // 175: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	196, // 176: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	19,  // 177: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 178: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 179: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 180: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 181: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 182: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	125, // 183: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	157, // 184: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	23,  // 185: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	130, // 186: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	131, // 187: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	132, // 188: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	133, // 189: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	139, // 190: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	140, // 191: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	59,  // 192: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	141, // 193: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	144, // 194: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	148, // 195: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	156, // 196: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	135, // 197: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	142, // 198: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	134, // 199: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	143, // 200: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	64,  // 201: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	65,  // 202: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	149, // 203: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	67,  // 204: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	155, // 205: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	144, // 206: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	145, // 207: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	146, // 208: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	147, // 209: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	128, // 210: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	129, // 211: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	26,  // 212: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	150, // 213: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	133, // 214: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	136, // 215: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	39,  // 216: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	137, // 217: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	138, // 218: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	151, // 219: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	44,  // 220: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	153, // 221: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	154, // 222: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	40,  // 223: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	66,  // 224: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	126, // 225: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	127, // 226: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	152, // 227: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	131, // 228: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	130, // 229: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	131, // 230: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 231: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	28,  // 232: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 233: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 234: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	197, // 235: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	198, // 236: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 237: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	72,  // 238: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	167, // 239: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	84,  // 240: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 241: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	93,  // 242: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	163, // 243: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	99,  // 244: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	158, // 245: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	161, // 246: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	166, // 247: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	81,  // 248: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	79,  // 249: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	96,  // 250: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	164, // 251: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 252: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	95,  // 253: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 254: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	62,  // 255: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	160, // 256: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	159, // 257: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	162, // 258: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	23,  // 259: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	165, // 260: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	165, // 261: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	97,  // 262: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	97,  // 263: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	74,  // 264: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	75,  // 265: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	74,  // 266: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	115, // 267: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 268: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 269: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 270: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 271: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 272: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 273: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	274, // [274:274] is the sub-list for method output_type
+	274, // [274:274] is the sub-list for method input_type
+	274, // [274:274] is the sub-list for extension type_name
+	274, // [274:274] is the sub-list for extension extendee
+	0,   // [0:274] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -17395,6 +18058,8 @@ func file_orrery_proto_init() {
 		(*Command_Repair)(nil),
 		(*Command_WriteToken)(nil),
 		(*Command_Ping)(nil),
+		(*Command_MarkOrphan)(nil),
+		(*Command_RerunEarly)(nil),
 	}
 	file_orrery_proto_msgTypes[34].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
@@ -17402,13 +18067,13 @@ func file_orrery_proto_init() {
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[63].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[66].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 	}
-	file_orrery_proto_msgTypes[118].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[125].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -17451,8 +18116,9 @@ func file_orrery_proto_init() {
 		(*Request_ListTokens)(nil),
 		(*Request_Identify)(nil),
 		(*Request_Ping)(nil),
+		(*Request_RerunEarly)(nil),
 	}
-	file_orrery_proto_msgTypes[145].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[152].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
@@ -17463,7 +18129,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   192,
+			NumMessages:   199,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
