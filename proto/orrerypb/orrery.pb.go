@@ -78,6 +78,7 @@ type Job struct {
 	Triggers        []*JobTrigger          `protobuf:"bytes,47,rep,name=triggers,proto3" json:"triggers,omitempty"`
 	Uses            map[string]int64       `protobuf:"bytes,48,rep,name=uses,proto3" json:"uses,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	PauseAfter      int64                  `protobuf:"varint,49,opt,name=pause_after,json=pauseAfter,proto3" json:"pause_after,omitempty"`
+	Legacy          bool                   `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"` // Apply ignores it, so it needs no version
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -446,6 +447,13 @@ func (x *Job) GetPauseAfter() int64 {
 		return x.PauseAfter
 	}
 	return 0
+}
+
+func (x *Job) GetLegacy() bool {
+	if x != nil {
+		return x.Legacy
+	}
+	return false
 }
 
 // Param mirrors orrery.Param.
@@ -6086,7 +6094,8 @@ type StateMeta struct {
 	FinishChecks      uint64                 `protobuf:"varint,26,opt,name=finish_checks,json=finishChecks,proto3" json:"finish_checks,omitempty"`                    // version 6: number of jobs that have one
 	Awaiting          uint64                 `protobuf:"varint,27,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                                // version 6: the sum of that of all jobs, as is the following
 	BackfillsWaiting  uint64                 `protobuf:"varint,28,opt,name=backfills_waiting,json=backfillsWaiting,proto3" json:"backfills_waiting,omitempty"`
-	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"` // version 6
+	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`      // version 6
+	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"` // version 7: the release with version 6 created the cluster
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -6310,6 +6319,13 @@ func (x *StateMeta) GetLastToken() uint64 {
 	return 0
 }
 
+func (x *StateMeta) GetBeganAtSix() bool {
+	if x != nil {
+		return x.BeganAtSix
+	}
+	return false
+}
+
 // JobRecord is one version of a job; it never changes.
 type JobRecord struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -6323,6 +6339,7 @@ type JobRecord struct {
 	Admin           bool                   `protobuf:"varint,8,opt,name=admin,proto3" json:"admin,omitempty"`                                                      // version 3: an admin wrote it, so it may use admin-only secrets
 	Author          *Author                `protobuf:"bytes,9,opt,name=author,proto3" json:"author,omitempty"`                                                     // version 4; absent: unknown
 	TriggersSinceNs []int64                `protobuf:"varint,10,rep,packed,name=triggers_since_ns,json=triggersSinceNs,proto3" json:"triggers_since_ns,omitempty"` // version 6: since when the job has had each of its triggers
+	LegacyKnown     bool                   `protobuf:"varint,95,opt,name=legacy_known,json=legacyKnown,proto3" json:"legacy_known,omitempty"`                      // version 7: job.legacy is certain; otherwise it is inferred from the author
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6425,6 +6442,13 @@ func (x *JobRecord) GetTriggersSinceNs() []int64 {
 		return x.TriggersSinceNs
 	}
 	return nil
+}
+
+func (x *JobRecord) GetLegacyKnown() bool {
+	if x != nil {
+		return x.LegacyKnown
+	}
+	return false
 }
 
 // JobState is the part of a job that changes while its definition does not.
@@ -10939,6 +10963,7 @@ type RunAttempt struct {
 	Date          int32             `protobuf:"varint,21,opt,name=date,proto3" json:"date,omitempty"`                              // that the run is for
 	Params        *Values           `protobuf:"bytes,27,opt,name=params,proto3" json:"params,omitempty"`
 	Confinement   *Confinement      `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"` // by the current definition of its scope; absent: none
+	Legacy        bool              `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"`          // of the job: see orrery.Job.Legacy
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11132,6 +11157,13 @@ func (x *RunAttempt) GetConfinement() *Confinement {
 		return x.Confinement
 	}
 	return nil
+}
+
+func (x *RunAttempt) GetLegacy() bool {
+	if x != nil {
+		return x.Legacy
+	}
+	return false
 }
 
 // Confinement mirrors orrery.Confinement.
@@ -15972,7 +16004,7 @@ var File_orrery_proto protoreflect.FileDescriptor
 
 const file_orrery_proto_rawDesc = "" +
 	"\n" +
-	"\forrery.proto\x12\torrery.v1\"\xef\x10\n" +
+	"\forrery.proto\x12\torrery.v1\"\x87\x11\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12 \n" +
@@ -16032,7 +16064,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\btriggers\x18/ \x03(\v2\x15.orrery.v1.JobTriggerR\btriggers\x12,\n" +
 	"\x04uses\x180 \x03(\v2\x18.orrery.v1.Job.UsesEntryR\x04uses\x12\x1f\n" +
 	"\vpause_after\x181 \x01(\x03R\n" +
-	"pauseAfter\x1a7\n" +
+	"pauseAfter\x12\x16\n" +
+	"\x06legacy\x18_ \x01(\bR\x06legacy\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
@@ -16516,7 +16549,7 @@ const file_orrery_proto_rawDesc = "" +
 	" \x01(\fR\x04memo\x12\x10\n" +
 	"\x03key\x18\v \x01(\tR\x03key\x12\x17\n" +
 	"\ano_room\x18\f \x01(\bR\x06noRoom\x12\x16\n" +
-	"\x06tokens\x18\r \x03(\x04R\x06tokens\"\xad\a\n" +
+	"\x06tokens\x18\r \x03(\x04R\x06tokens\"\xcf\a\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -16549,7 +16582,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\bawaiting\x18\x1b \x01(\x04R\bawaiting\x12+\n" +
 	"\x11backfills_waiting\x18\x1c \x01(\x04R\x10backfillsWaiting\x12\x1d\n" +
 	"\n" +
-	"last_token\x18\x1e \x01(\x04R\tlastToken\"\xb4\x02\n" +
+	"last_token\x18\x1e \x01(\x04R\tlastToken\x12 \n" +
+	"\fbegan_at_six\x18_ \x01(\bR\n" +
+	"beganAtSix\"\xd7\x02\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -16563,7 +16598,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05admin\x18\b \x01(\bR\x05admin\x12)\n" +
 	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12*\n" +
 	"\x11triggers_since_ns\x18\n" +
-	" \x03(\x03R\x0ftriggersSinceNs\"\xea\r\n" +
+	" \x03(\x03R\x0ftriggersSinceNs\x12!\n" +
+	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\"\xea\r\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -17042,7 +17078,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x17\n" +
-	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\"\xac\b\n" +
+	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\"\xc4\b\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -17071,7 +17107,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\acluster\x18\x14 \x01(\tR\acluster\x12\x12\n" +
 	"\x04date\x18\x15 \x01(\x05R\x04date\x12)\n" +
 	"\x06params\x18\x1b \x01(\v2\x11.orrery.v1.ValuesR\x06params\x128\n" +
-	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x1aA\n" +
+	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x12\x16\n" +
+	"\x06legacy\x18_ \x01(\bR\x06legacy\x1aA\n" +
 	"\x13ExecutorConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +

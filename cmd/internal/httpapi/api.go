@@ -48,6 +48,8 @@ type Options struct {
 
 	TrustedProxies []netip.Prefix // whose X-Forwarded-For names the client
 
+	Withheld []string // names of the agent's variables that jobs do not inherit
+
 	Out error // why the member is not part of a cluster, returned by most operations; nil: it is part of one
 
 	Metrics     http.Handler // nil: none
@@ -94,6 +96,8 @@ type API struct {
 	hostWarnings  *rate.Limiter // limits log lines about rejected host names
 
 	overviews overviews
+	withheld  withheldNames
+	scan      jobScan
 
 	rehearsals rehearsals
 	testRuns   semaphore
@@ -124,6 +128,7 @@ func New(b Backend, o Options) *API {
 		active: activeCalls{calls: map[*call]context.CancelFunc{}}, shares: shares{open: map[string]int{}}, hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
 	}
 	a.digests = &digests{api: a}
+	a.withheld = newWithheldNames()
 	a.document = sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) })
 	a.SetTokens(o.Tokens)
 	a.SetScoped(o.Scoped)
@@ -164,6 +169,10 @@ func (a *API) isOpen() bool { return len(*a.tokens.Load()) == 0 && !a.scoped.Loa
 // be reachable by anyone else.
 func (a *API) Members() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == withheldPath {
+			a.serveWithheld(w)
+			return
+		}
 		a.serve(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, forwardedCaller(r.Header))))
 	})
 }
