@@ -18,9 +18,9 @@ import (
 	"testing"
 )
 
-// The files in testdata/released list what programs may rely on: the exported names of both
-// releases, and the commands, flags, configuration keys, routes and scenarios of the first. Every
-// later release must keep them. The other lists are read by the tests of their packages.
+// The files in testdata/released list what programs may rely on: the exported names, commands,
+// flags, configuration keys, routes and scenarios of the releases. Every later release must keep
+// them. The other lists are read by the tests of their packages.
 
 // released returns the lines of one of these files.
 func released(t *testing.T, name string) []string {
@@ -59,7 +59,7 @@ func TestReleasedNamesAreExported(t *testing.T) {
 	}
 }
 
-func TestScenariosOfTheFirstReleaseAreThere(t *testing.T) {
+func TestReleasedScenariosAreThere(t *testing.T) {
 	for _, name := range released(t, "scenarios.txt") {
 		if _, err := os.Stat(name); err != nil {
 			t.Error(err)

@@ -2,7 +2,9 @@ package store
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/binary"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,6 +27,7 @@ type formerRelease struct {
 var formers = map[string]formerRelease{
 	"version 2": {"former", 0x12ae4a98907accbb, 0xe5b9de2587627880, raiseVersion2},
 	"version 5": {"former5", 0xc67e851b8e6a1add, 0x3774c29b9bd207dc, raiseVersion5},
+	"version 6": {"former6", 0x4b687e918d0fedda, 0x6ca8f20c19204cf5, raiseVersion6},
 }
 
 func (f formerRelease) file(t *testing.T, name string) []byte {
@@ -99,6 +102,70 @@ func runSteps(t *testing.T, s *script, steps [][2]string) {
 			t.Errorf("after %s: %v", step[0], err)
 		}
 	}
+}
+
+// raiseVersion6 raises the state of version 6, whose open work then continues.
+func raiseVersion6(t *testing.T, s *script) {
+	s.do(t, "at 60s", "raise-version 7", "assign 2 on=m2", "done 2 ok", "assign 7 on=m1", "done 7 ok", "ping backup 0")
+	if err := s.state.CheckInvariants(); err != nil {
+		t.Error(err)
+	}
+	runSteps(t, s, [][2]string{{"run root request=r1", "done uid 1 v1 execution 1\n"}})
+}
+
+// Each release has applied random sequences of entries, those of
+// TestAnySequenceOfEntriesKeepsTheInvariants, with texts to which later releases gave a meaning.
+// This release has the same state after every entry.
+//
+// In sequences.gz, an entry is its length, its bytes, the term that committed it, and the low 16
+// bits of the state's hash after it. A length of 0 ends a sequence.
+func TestReleasedSequencesReplay(t *testing.T) {
+	for name, f := range formers {
+		if f.folder != "former6" {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			packed, err := gzip.NewReader(bytes.NewReader(f.file(t, "sequences.gz")))
+			if err != nil {
+				t.Fatal(err)
+			}
+			rest, err := io.ReadAll(packed)
+			if err != nil || len(rest) == 0 {
+				t.Fatalf("%d bytes, %v", len(rest), err)
+			}
+			for n := 0; len(rest) > 0; n++ {
+				rest = replaySequence(t, n, rest)
+			}
+		})
+	}
+}
+
+// replaySequence replays the first sequence in b, and returns the others.
+func replaySequence(t *testing.T, nth int, b []byte) []byte {
+	s := openState(t)
+	defer func() { _ = s.Close() }()
+	take := func(n uint64) (taken []byte) {
+		taken, b = b[:n], b[n:]
+		return taken
+	}
+	number := func() uint64 {
+		v, n := binary.Uvarint(b)
+		take(uint64(n))
+		return v
+	}
+	same := true
+	for length := number(); length > 0; length = number() {
+		entry, err := wire.DecodeEntry(take(length))
+		if err != nil {
+			t.Fatal(err)
+		}
+		answers, _ := s.Apply(s.Index()+1, number(), entry)
+		if want := binary.LittleEndian.Uint16(take(2)); same && uint16(s.Hash()) != want {
+			t.Errorf("sequence %d: the state differs after entry %d: %v\nanswers: %v", nth, s.Index(), entry, answers)
+			same = false
+		}
+	}
+	return b
 }
 
 // raiseVersion5 raises the state of version 5 and applies more commands.

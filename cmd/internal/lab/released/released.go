@@ -1,4 +1,4 @@
-// Package released checks that programs still offer everything that the first release did: commands, flags, keys
+// Package released checks that programs still offer everything that the releases did: commands, flags, keys
 // and routes, as listed in testdata/released.
 package released
 
