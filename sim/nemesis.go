@@ -49,7 +49,7 @@ func (n *nemesis) take(s scenario.Step) { n.world.takeStep(n.user, s, nil) }
 // picks a previous one.
 func (n *nemesis) firstRelease() uint32 {
 	if slices.ContainsFunc(n.Lines, func(l *script.Line) bool { return l.Does(scenario.Upgrade) }) {
-		return store.FormerVersions[(n.world.seed+1)%uint64(len(store.FormerVersions))] // seed 1: the oldest
+		return store.FormerVersions[(n.world.seed-1)%uint64(len(store.FormerVersions))] // seed 1: the oldest
 	}
 	return store.Version
 }
