@@ -218,7 +218,7 @@ func (c *transaction) unplaced(x *execution) bool {
 	}
 	j, reported := c.job(x.Uid), isUnplaced(x)
 	if hasDueTime(x) && x.def.Job.StartDeadline == 0 {
-		if reported && !c.tooOld(x, j.def.Job.UnplacedPolicy(c.s.Config())) {
+		if reported && !c.tooOld(x, c.unplacedPolicy(j)) {
 			return false
 		}
 		c.miss(j, x, 0)
@@ -230,6 +230,16 @@ func (c *transaction) unplaced(x *execution) bool {
 	x.Reason = string(orrery.ReasonUnplaced)
 	c.save(x)
 	return !reported
+}
+
+// unplacedPolicy returns a job's policy for due times without a member. Before version 6, neither
+// its start deadline nor its executor has a part in that.
+func (c *transaction) unplacedPolicy(j *job) orrery.MisfirePolicy {
+	job := j.def.Job
+	if c.s.meta.Version < versionStartDeadline {
+		job.StartDeadline, job.Executor = 0, ""
+	}
+	return job.UnplacedPolicy(c.s.Config())
 }
 
 // isUnplaced reports whether an open execution has not found a member in time.
@@ -253,7 +263,7 @@ func (c *transaction) tooOld(x *execution, p orrery.MisfirePolicy) bool {
 // one at a time, so a returning member is not flooded.
 func (c *transaction) miss(j *job, x *execution, blocker uint64) {
 	c.reportMissed(j, x, orrery.ReasonUnplaced)
-	p := j.def.Job.UnplacedPolicy(c.s.Config())
+	p := c.unplacedPolicy(j)
 	leave, stay := c.splitMissed(c.missed(j, x), p)
 	j.blocked = true // until it is known which ones stay
 	for _, other := range slices.Backward(leave) {

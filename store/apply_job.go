@@ -95,7 +95,7 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	if former != nil {
 		record.CreatedNs = former.Record.CreatedNs
 	}
-	j.def, j.Version = define(record, c.s.compat()), record.Version
+	j.def, j.Version = c.s.define(record), record.Version
 	record.TriggersSinceNs = c.triggersSince(j.def, former)
 	j.Disabled = record.Job.Disabled
 	if c.raisedTo(versionScopes) {

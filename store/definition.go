@@ -21,6 +21,7 @@ type Definition struct {
 
 	Compat orrery.Compat // the cluster's setting that Job's defaults came from
 
+	elsewhere bool     // Job.Elsewhere, in a state that knows pings
 	calendars []string // that the job names
 	refs      []string // of these, and of the resources that it uses
 }
@@ -97,12 +98,24 @@ func define(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
 	zone := job.Timezone
 	job = job.WithDefaults(orrery.ClusterConfig{Compat: compat})
 	job.Timezone = zone
-	def := &Definition{Record: record, Job: job, Compat: compat, calendars: calendarsOf(record.Job.GetDays())}
+	def := &Definition{Record: record, Job: job, Compat: compat, elsewhere: job.Elsewhere(), calendars: calendarsOf(record.Job.GetDays())}
 	for _, name := range def.calendars {
 		def.refs = append(def.refs, refOf(wire.KindCalendar, name))
 	}
 	for name := range job.Uses {
 		def.refs = append(def.refs, refOf(wire.KindResource, name))
+	}
+	return def
+}
+
+// define is like the function, under the state's settings and version. Until it knows pings,
+// "elsewhere" names a plugin like any other, and brings no defaults.
+func (s *State) define(record *orrerypb.JobRecord) *Definition {
+	def := define(record, s.compat())
+	if def.Job.Elsewhere() && !s.knowsPings() {
+		plain := wire.ToJob(record.Job)
+		def.Job.StartDeadline, def.Job.Deadline, def.Job.Misfire = plain.StartDeadline, plain.Deadline, plain.Misfire
+		def.elsewhere = false
 	}
 	return def
 }
@@ -144,7 +157,7 @@ func (s *State) definition(t *tx, uid, version uint64) *Definition {
 	if record == nil {
 		return nil
 	}
-	def := define(record, s.compat())
+	def := s.define(record)
 	s.versions.put(def)
 	return def
 }

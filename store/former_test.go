@@ -121,9 +121,6 @@ func raiseVersion6(t *testing.T, s *script) {
 // bits of the state's hash after it. A length of 0 ends a sequence.
 func TestReleasedSequencesReplay(t *testing.T) {
 	for name, f := range formers {
-		if f.folder != "former6" {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			packed, err := gzip.NewReader(bytes.NewReader(f.file(t, "sequences.gz")))
 			if err != nil {

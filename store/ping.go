@@ -205,7 +205,7 @@ func isExpected(x *orrerypb.ExecutionRecord) bool { return x.Elsewhere && len(x.
 // refuseElsewhere refuses to start a job that the cluster does not run.
 func refuseElsewhere(jobs ...*job) *orrerypb.Answer {
 	for _, j := range jobs {
-		if j.def.Job.Elsewhere() {
+		if j.def.elsewhere {
 			return refuse(orrery.Conflict, "job %q runs elsewhere and only reports here: start it on its machine, or give it another executor", j.Name)
 		}
 	}
@@ -223,7 +223,7 @@ func (c *transaction) checkUUIDs(puts []*orrerypb.PutJob, deletes []*orrerypb.De
 	}
 	for _, put := range puts {
 		uuid := orrery.Job{Executor: put.Job.GetExecutor(), ExecutorConfig: put.Job.GetExecutorConfig()}.UUIDHash()
-		if uuid == "" {
+		if uuid == "" || !c.s.knowsPings() {
 			continue
 		}
 		if uid, has := firstID(c.t, uuidPrefix(uuid)); taken[uuid] || has && !changes[c.job(uid).Name] {
@@ -232,6 +232,29 @@ func (c *transaction) checkUUIDs(puts []*orrerypb.PutJob, deletes []*orrerypb.De
 		taken[uuid] = true
 	}
 	return nil
+}
+
+// knowsPings reports whether the executor "elsewhere" has its meaning.
+func (s *State) knowsPings() bool { return s.meta.Version >= versionPings }
+
+// migrateElsewhere adds the index keys that jobs lack whose executor was "elsewhere" before version 6:
+// their UUIDs, and the timers of their default deadlines.
+func (c *transaction) migrateElsewhere() {
+	c.flush()
+	for _, uid := range allIDs(c.t, jobSpace) {
+		if peekBytes((&lazyJob{q: query{s: c.s, t: c.t}, uid: uid}).job(), jobExecutor) != orrery.ExecutorElsewhere {
+			continue
+		}
+		j := c.job(uid)
+		j.def = c.s.definition(c.t, uid, j.Version)
+		c.setEdges(j, nil)
+	}
+	for _, id := range allIDs(c.t, openSpace) {
+		if x := c.execution(id); x.def.Job.Elsewhere() {
+			x.def, x.indexKeys = c.s.definition(c.t, x.Uid, x.JobVersion), nil
+			c.save(x)
+		}
+	}
 }
 
 // NameOfUUID returns the name of the job whose UUID has a hash, or "".

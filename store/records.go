@@ -140,7 +140,7 @@ func edgesOf(def *Definition) (keys []indexKey) {
 		}
 		keys = append(keys, indexKey{edgeKey(need.Job, def.Record.Uid), edgeValues[e]})
 	}
-	if hash := def.Job.UUIDHash(); hash != "" {
+	if hash := def.Job.UUIDHash(); hash != "" && def.elsewhere {
 		keys = append(keys, indexKey{key: uuidPrefix(hash) + number(def.Record.Uid)})
 	}
 	return keys

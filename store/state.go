@@ -29,6 +29,7 @@ type State struct {
 	noHistory   bool   // keeps no history, see OpenBare
 	index       uint64 // of the last applied entry
 	term        uint64
+	declared    uint32 // the version that the last entry needs, according to its proposer
 	meta        *orrerypb.StateMeta
 	versions    versions
 	catalog     *Catalog
@@ -147,7 +148,7 @@ func (s *State) Apply(index, term uint64, e *orrerypb.Entry) ([]*orrerypb.Answer
 	if index <= s.index {
 		panic(fmt.Sprintf("store: entry %d was delivered after entry %d", index, s.index))
 	}
-	s.index, s.term = index, term
+	s.index, s.term, s.declared = index, term, e.GetNeedsVersion()
 	if len(e.GetCommands()) == 0 {
 		return nil, nil
 	}

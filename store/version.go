@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -16,6 +15,9 @@ import (
 // Apply behaves according to the version that the state was raised to, never the one that the
 // server offers, so servers of two releases that apply the same entries have the same state. The
 // leader raises the state to the lowest version that the servers offer.
+//
+// An entry that a release accepted has the same effect in every later release. So Apply gives a
+// meaning to a user's text, such as an executor's name, only from the version that introduced it.
 //
 // A command that panics has no effect. Fixing such a bug therefore changes the effect of an entry
 // and needs a new version, below which the command still panics. Panics in releases up to version
@@ -89,6 +91,7 @@ const (
 // Features of version 7.
 const (
 	versionCompare    = 7 // servers compare their states
+	versionReplay     = 7 // jobs elsewhere from before version 6 are indexed; dropped writes are recorded
 	versionMissedNews = 7 // missed runs are notified by default
 	versionFiredOnce  = 7 // a due time that has fired stays decided when the time steps back
 )
@@ -119,8 +122,32 @@ func OpenAs(version uint32) (*State, error) {
 // their heartbeats.
 func (s *State) Offers() uint32 { return s.offers }
 
-// NeedsVersion returns the version that the state must have for a command to take effect.
+// NeedsVersion returns the version that the state must have for a command to take effect. It is for
+// the proposer, which writes it into the entry. Apply relies on the entry: a text to which this
+// release gives a meaning may have had none for the release that accepted it.
 func NeedsVersion(c *orrerypb.Command) uint32 {
+	return max(fieldsNeed(c), textNeeds(c.GetPutJob().GetJob()))
+}
+
+// textNeeds returns the version that gave a meaning to something in a job's texts, which earlier
+// releases accept as well: a template, a working day, the name of an executor.
+func textNeeds(j *orrerypb.Job) uint32 {
+	if j == nil {
+		return firstVersion
+	}
+	switch schedule := strings.ToUpper(j.Schedule); {
+	case j.Executor == orrery.ExecutorElsewhere:
+		return versionPings
+	case strings.Contains(schedule, "W#"), strings.Contains(schedule, "LW-"):
+		return versionDates
+	case orrery.Job{ExecutorConfig: j.ExecutorConfig}.TakesParams():
+		return versionValues
+	}
+	return firstVersion
+}
+
+// fieldsNeed returns the version that introduced a command, or the newest field that is set in it.
+func fieldsNeed(c *orrerypb.Command) uint32 {
 	switch body := c.GetBody().(type) {
 	case *orrerypb.Command_ClearHistory:
 		return versionClearHistory
@@ -159,9 +186,6 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 		if body.PutJob.GetJob().GetCompat() != 0 {
 			return versionCompat
 		}
-		if body.PutJob.GetJob().GetExecutor() == orrery.ExecutorElsewhere {
-			return versionPings
-		}
 		if usesDates(body.PutJob.GetJob()) {
 			return versionDates
 		}
@@ -189,18 +213,14 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 	return firstVersion
 }
 
-// usesDates reports whether a job has keys, or working days in its schedule, that a leader before
-// version 6 would ignore or fail to read.
+// usesDates reports whether a job has keys that a leader before version 6 would ignore.
 func usesDates(j *orrerypb.Job) bool {
-	schedule := strings.ToUpper(j.GetSchedule())
-	return j.GetDays() != nil || j.GetForDate() != 0 || len(j.GetWaitFor()) > 0 || j.GetFinishBy() != "" ||
-		strings.Contains(schedule, "W#") || strings.Contains(schedule, "LW-")
+	return j.GetDays() != nil || j.GetForDate() != 0 || len(j.GetWaitFor()) > 0 || j.GetFinishBy() != ""
 }
 
 // usesValues is like usesDates, for parameters and what builds on them.
 func usesValues(j *orrerypb.Job) bool {
-	return len(j.GetTriggers())+len(j.GetUses()) > 0 || j.GetPauseAfter() != 0 ||
-		orrery.Job{Params: wire.ToParams(j.GetParams()), Executor: j.GetExecutor(), ExecutorConfig: j.GetExecutorConfig()}.TakesParams()
+	return len(j.GetParams())+len(j.GetTriggers())+len(j.GetUses()) > 0 || j.GetPauseAfter() != 0
 }
 
 // KnowsCompat reports whether jobs can have a Compat in a state of that version.
@@ -213,7 +233,11 @@ func KnowsScopes(version uint32) bool { return version >= versionScopes }
 // Conflict, not Unavailable: retrying only helps once the last server runs the newer release,
 // which may be next week.
 func CheckRaised(c *orrerypb.Command, raised uint32) error {
-	if needs := NeedsVersion(c); needs > raised {
+	return checkVersion(NeedsVersion(c), raised)
+}
+
+func checkVersion(needs, raised uint32) error {
+	if needs > raised {
 		return orrery.Errorf(orrery.Conflict,
 			"the command needs version %d of apply and the cluster is at %d; it is raised once all servers run a release that offers it", needs, raised)
 	}
@@ -231,17 +255,28 @@ type unknown string
 
 const unknownCommand unknown = "store: command has no body, or one that this version should know but does not"
 
+// needs returns the version that a command of the current entry needs. Its texts only count as far
+// as the proposer said so. Every release says it; an entry that does not was built by a program
+// from this release's commands.
+func (s *State) needs(command *orrerypb.Command) uint32 {
+	needs := fieldsNeed(command)
+	if text := textNeeds(command.GetPutJob().GetJob()); s.declared == 0 || text <= s.declared {
+		return max(needs, text)
+	}
+	return needs
+}
+
 // checkRaised rejects a command that needs a later version than the state has. A version that
 // this server does not offer would have arrived without a body.
 func (c *transaction) checkRaised(command *orrerypb.Command) *orrerypb.Answer {
-	needs := NeedsVersion(command)
+	needs := c.s.needs(command)
 	if c.raisedTo(needs) {
 		return nil
 	}
 	if needs > c.s.offers {
 		panic(unknownCommand)
 	}
-	err := CheckRaised(command, c.meta.Version)
+	err := checkVersion(needs, c.meta.Version)
 	return &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}
 }
 
@@ -263,6 +298,12 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	}
 	if former < versionScopes && c.raisedTo(versionScopes) {
 		c.migrateScopes()
+	}
+	if former < versionPings && c.raisedTo(versionPings) {
+		c.s.versions.clear() // see State.define
+	}
+	if former < versionReplay && c.raisedTo(versionReplay) {
+		c.migrateElsewhere()
 	}
 	if former < versionEnds && c.keepsExpired() {
 		c.migrateExpiries()
