@@ -62,16 +62,18 @@ func TestResponseHeadersAreDescribed(t *testing.T) {
 	}
 }
 
-// Clients that ask for JSON get it for errors too, but otherwise count as Dkron's.
-func TestErrorsForClientsThatAcceptJSON(t *testing.T) {
+// Most HTTP libraries ask for JSON on their own, also in programs that read errors as text.
+func TestErrorsAreTextUnlessProblemsAreAccepted(t *testing.T) {
 	w := newWorld(t)
-	const text = "Job validation failed: can't parse job schedule"
 	bad := job("a", "true", `"schedule":"@at badtime"`)
-	if p := as[api.Problem](w.a.ask("POST", "/v1/jobs", bad, "Accept: application/json")); p.Code != orrery.Invalid || !strings.HasPrefix(p.Detail, text) {
-		t.Errorf("%+v", p)
+	for _, accept := range []string{"*/*", "application/json", "application/json, text/plain, */*"} {
+		r := w.a.ask("POST", "/v1/jobs", bad, "Accept: "+accept)
+		if !strings.HasPrefix(r.body, "Job validation failed: can't parse job schedule") || !strings.HasPrefix(r.header.Get("Content-Type"), "text/plain") {
+			t.Errorf("%s gets %s", accept, r.body)
+		}
 	}
-	if r := w.a.ask("POST", "/v1/jobs", bad, "Accept: */*"); !strings.HasPrefix(r.body, text) {
-		t.Errorf("curl gets %s", r.body)
+	if p := as[api.Problem](w.a.ask("POST", "/v1/jobs", bad, "Accept: application/json, application/problem+json")); p.Code != orrery.Invalid {
+		t.Errorf("%+v", p)
 	}
 }
 

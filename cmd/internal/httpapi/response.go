@@ -229,15 +229,11 @@ func (c *call) reject(err error) {
 		}
 		h.Set("Retry-After", strconv.Itoa(int(after.Seconds())))
 	}
-	if c.acceptsProblems() || strings.Contains(c.r.Header.Get("Accept"), "application/json") { // generated clients ask for that
-		detail := r.cause.Text + r.advice
-		if !c.acceptsProblems() {
-			detail = withDkronPrefix(r.cause.Text)
-		}
+	if c.acceptsProblems() { // not application/json: most HTTP libraries send that, also for programs that expect text
 		h.Set("Content-Type", problemType)
 		text, _ := json.Marshal(api.Problem{ // strings and numbers never fail
 			Type: "urn:orrery:" + string(r.cause.Code), Title: http.StatusText(r.status), Status: r.status,
-			Detail: detail, Code: r.cause.Code, Dependents: r.dependents, Errors: r.mistakes, At: r.at,
+			Detail: r.cause.Text + r.advice, Code: r.cause.Code, Dependents: r.dependents, Errors: r.mistakes, At: r.at,
 		})
 		_ = c.send(r.status, c.indented(text))
 		return

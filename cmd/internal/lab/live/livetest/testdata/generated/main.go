@@ -12,7 +12,7 @@ import (
 func main() {
 	ctx := context.Background()
 	c := must(NewClientWithResponses(os.Args[1], WithRequestEditorFn(func(_ context.Context, r *http.Request) error {
-		r.Header.Set("Accept", "application/json") // most generators do this by themselves
+		r.Header.Set("Accept", "application/json, application/problem+json") // the types in the document; some generators send them by themselves
 		return nil
 	})))
 
