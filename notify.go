@@ -46,7 +46,7 @@ const (
 type ClusterNotify struct {
 	Before bool // starts
 	After  NotifyEnds
-	When   News // for alerting receivers; 0: NewsFailure and NewsRecovery
+	When   News // for alerting receivers; 0: see [Job.Receivers]
 }
 
 // Validate returns nil, or an Error with code Invalid.
@@ -327,7 +327,7 @@ func (n Notify) StartAudience() Audience {
 }
 
 // Receivers reports whether the job's own webhook is notified of an occasion, and which of the
-// members' receivers are.
+// members' receivers are. [Job.Receivers] adds the defaults for missed runs.
 func (n Notify) Receivers(c ClusterNotify, o Occasion) (own bool, members Audience) {
 	members = AudienceNone
 	wants := cmp.Or(n.When, cmp.Or(c.When, defaultNews)|NewsLate).wants(o)

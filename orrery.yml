@@ -252,7 +252,7 @@
 # service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks or cronitor (reloadable)
 #notify: []
 
-# events to notify about for jobs that do not set notify.when: failure, recovery, missed or slow (default: failure and recovery) (reloadable)
+# events to notify about for jobs that do not set notify.when: failure, recovery, missed, slow or late (default: all but slow) (reloadable)
 #notify-when: []
 
 # same as cronitor in notify: https://cronitor.link/p/KEY (reloadable)

@@ -284,6 +284,9 @@ func (c *transaction) slow(command *orrerypb.Slow) *orrerypb.Answer {
 // notifyOccasion adds a row to the outbox for each receiver of an occasion, and reports whether there is one.
 func (c *transaction) notifyOccasion(x *execution, kind string, reason orrery.Reason, o orrery.Occasion) bool {
 	own, members := x.def.Job.Notify.Receivers(c.notifies(x.Scope), o)
+	if c.raisedTo(versionMissedNews) {
+		own, members = x.def.Job.Receivers(c.notifies(x.Scope), o)
+	}
 	if own {
 		c.queueNotice(x, &orrerypb.Notification{Kind: kind, Reason: string(reason), Webhook: x.def.Record.Job.Notify.After, Recovers: uint32(o.Recovers)})
 	}

@@ -54,11 +54,24 @@ func (r *reader) require(x *execution, kind string, own, members bool) {
 // newsFrom is the version of Apply that introduced notifications about problems of jobs.
 const newsFrom = 5
 
+// missedByDefaultFrom is the version of Apply since which missed runs are reported unless a list of events leaves
+// them out. With a start_deadline, they are also reported to whoever hears of failures.
+const missedByDefaultFrom = 7
+
 func (r *reader) requireNews(x *execution, kind string, o orrery.Occasion) bool {
 	if x.version == nil {
 		return false
 	}
-	own, members := x.version.def.Notify.Receivers(r.config.Notify, o)
+	notify, cluster := x.version.def.Notify, r.config.Notify
+	if r.raised >= missedByDefaultFrom && cluster.When == 0 {
+		cluster.When = orrery.NewsFailure | orrery.NewsRecovery | orrery.NewsMissed
+	}
+	own, members := notify.Receivers(cluster, o)
+	hasDeadline := x.version.def.StartDeadline > 0 || x.version.def.Elsewhere()
+	if r.raised >= missedByDefaultFrom && kind == store.NotificationMissed && hasDeadline && notify.When == 0 && notify.On != orrery.NotifyNever {
+		_, members = orrery.Notify{}.Receivers(cluster, o)
+		own = notify.After.URL != ""
+	}
 	r.require(x, kind, own, members != orrery.AudienceNone)
 	return own || members != orrery.AudienceNone
 }

@@ -160,7 +160,7 @@ var keys = []key{
 	{name: "pre-webhook-headers", kind: kindLines, reloadable: true, secret: true, help: `request header, "Name: value"; repeatable`},
 
 	{name: "notify", kind: kindLines, reloadable: true, secret: true, help: `service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks or cronitor; repeatable`},
-	{name: "notify-when", kind: kindList, reloadable: true, help: "events to notify about for jobs that do not set notify.when: failure, recovery, missed or slow (default: failure and recovery); repeatable"},
+	{name: "notify-when", kind: kindList, reloadable: true, help: "events to notify about for jobs that do not set notify.when: failure, recovery, missed, slow or late (default: all but slow); repeatable"},
 	{name: "cronitor-endpoint", reloadable: true, secret: true, help: "same as cronitor in notify: https://cronitor.link/p/KEY"},
 	{name: "mail-host", reloadable: true, help: "mail server for messages to the owner_email of jobs"},
 	{name: "mail-port", kind: kindInt, reloadable: true, help: "port of the mail server; 465 uses TLS, others STARTTLS if offered; 0 is 587 with mail-username, else 25"},

@@ -242,8 +242,12 @@ func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event
 	if view == nil || err != nil {
 		return nil, err
 	}
-	notify := wire.ToJob(view.GetRecord().GetJob()).Notify
-	if _, members := notify.Receivers(wants, occasion); members != orrery.AudienceAll {
+	definition := wire.ToJob(view.GetRecord().GetJob()).WithDefaults(orrery.ClusterConfig{})
+	receivers := definition.Notify.Receivers
+	if job.GetMissedNs() != 0 { // the state has notified of a missed run, so it knows the defaults for them
+		receivers = definition.Receivers
+	}
+	if _, members := receivers(wants, occasion); members != orrery.AudienceAll {
 		return nil, nil
 	}
 	return s.reportOf(ctx, n)

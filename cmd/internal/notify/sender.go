@@ -52,7 +52,7 @@ type Hooks struct {
 	OnlyFailure   bool // After only gets failures and losses
 	Mail          Mail
 	Services      []Service
-	When          orrery.News // events to notify about; 0: failures and recoveries
+	When          orrery.News // events to notify about; 0: all but slow executions
 	Cluster       string      // name of the cluster in alerts; "": its id
 	Link          string      // public URL of the API, for links in messages; "": none
 }
