@@ -83,11 +83,11 @@ func (j *Job) splitAsDkron() {
 // keeps their quotes. differs is false if the text means the same here, or is in a form that
 // Dkron does not have.
 func dkronVariables(text string) (object string, differs bool) {
-	if _, isJSON, _ := parseJSONPairs(text, "="); isJSON || !strings.ContainsAny(text, `"'`) || strings.Contains(text, "\n") {
+	if _, isJSON, _ := parseJSONPairs(text, shellVariables.cutEntry); isJSON || !strings.ContainsAny(text, `"'`) || strings.Contains(text, "\n") {
 		return "", false
 	}
 	values := map[string]string{}
-	for _, p := range commaVariables(text) {
+	for _, p := range shellVariables.commas(text) {
 		for _, quote := range []string{`"`, "'"} {
 			if inQuotes := quote + p.Value + quote; strings.Contains(text, p.Name+"="+inQuotes) {
 				p.Value, differs = inQuotes, true

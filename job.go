@@ -77,6 +77,10 @@ type Job struct {
 	Notify Notify
 
 	Compat Compat // by default the cluster's
+
+	// Legacy makes the options mean what they did before release 1.0.0: see [Job.LegacyChanges]. The cluster sets it
+	// for jobs that were stored then.
+	Legacy bool
 }
 
 // Overlap says what happens to a new execution while an older one of its job is open. An

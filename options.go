@@ -227,7 +227,7 @@ func (j Job) optionProblems() iter.Seq[error] {
 			}
 		}
 		if set, ok := ExecutorOptions(j.Executor); ok {
-			config := j.ExecutorConfig
+			config := j.checkedOptions()
 			if j.Compat == CompatDkron {
 				config, _ = set.effective(config)
 			}
@@ -293,7 +293,7 @@ func (j Job) OptionWarnings() (all []string) {
 		all = append(all, "executor_config: "+warning)
 	}
 	if set.warnings != nil {
-		config := j.ExecutorConfig
+		config := j.Translated().ExecutorConfig
 		if j.Compat == CompatDkron {
 			all = append(all, j.warnSplit()...)
 			config = j.withDkronDefaults().ExecutorConfig
@@ -507,7 +507,7 @@ var kindsByName = func() map[string]OptionKind {
 
 // headersText returns a JSON list of "Name: value".
 func headersText(value any) (string, error) {
-	all, err := pairsOf(value, ":")
+	all, err := pairsOf(value, cutHeader)
 	if err != nil {
 		return "", err
 	}
@@ -520,7 +520,7 @@ func headersText(value any) (string, error) {
 
 // variablesText returns K=V,K=V if that can be parsed back, or else an object.
 func variablesText(value any) (string, error) {
-	all, err := pairsOf(value, "=")
+	all, err := pairsOf(value, shellVariables.cutEntry)
 	if err != nil {
 		return "", err
 	}

@@ -369,10 +369,10 @@ type Pair struct{ Name, Value string }
 // parseHeaders parses `["Name: value"]`, as Dkron does, {"Name": "value"}, or lines of "Name:
 // value". Empty entries are ignored.
 func parseHeaders(text string) ([]Pair, error) {
-	all, isJSON, err := parseJSONPairs(text, ":")
+	all, isJSON, err := parseJSONPairs(text, cutHeader)
 	if err == nil && !isJSON {
 		for line := range strings.Lines(text) {
-			all = append(all, cutPair(line, ":"))
+			all = append(all, cutHeader(line))
 		}
 	}
 	if err != nil {
@@ -390,25 +390,38 @@ func parseHeaders(text string) ([]Pair, error) {
 	return all, nil
 }
 
-// nextVariable matches a comma that ends a value: one that precedes a name and an equals sign.
-// Any other comma is part of the value.
-var nextVariable = regexp.MustCompile(`,[\s,]*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`)
+// variableSyntax is a way to read variables from text.
+type variableSyntax struct {
+	next      *regexp.Regexp // a comma that ends a value: one that precedes a name and an equals sign
+	line      *regexp.Regexp // the start of a line with a variable
+	likeShell bool           // export and quotes around a whole value are dropped
+}
 
-// variableLine matches the start of a line with a variable.
-var variableLine = regexp.MustCompile(`^\s*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`)
+var (
+	shellVariables = variableSyntax{
+		next: regexp.MustCompile(`,[\s,]*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`), line: regexp.MustCompile(`^\s*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`), likeShell: true,
+	}
 
-// parseVariables parses K=V,K=V, as Dkron does, lines of K=V, {"K": "V"} or ["K=V"]. Only the
+	// literalVariables is the syntax of jobs with Legacy.
+	literalVariables = variableSyntax{
+		next: regexp.MustCompile(`,[\s,]*[A-Za-z_][\w.-]*\s*=`), line: regexp.MustCompile(`^\s*[A-Za-z_][\w.-]*\s*=`),
+	}
+)
+
+func parseVariables(text string) ([]Pair, error) { return shellVariables.parse(text) }
+
+// parse parses K=V,K=V, as Dkron does, lines of K=V, {"K": "V"} or ["K=V"]. Only the
 // first form splits at commas, and only before another variable.
-func parseVariables(text string) ([]Pair, error) {
-	all, isJSON, err := parseJSONPairs(text, "=")
-	switch lines := variableLines(text); {
+func (s variableSyntax) parse(text string) ([]Pair, error) {
+	all, isJSON, err := parseJSONPairs(text, s.cutEntry)
+	switch lines := s.lines(text); {
 	case err != nil:
 		return nil, Invalidf(`expected K=V,K=V, lines of K=V, or a JSON object such as {"K": "V"}: %v`, err)
 	case isJSON:
 	case lines != nil:
 		all = lines
 	default:
-		all = commaVariables(text)
+		all = s.commas(text)
 	}
 	for i, p := range all {
 		switch {
@@ -421,18 +434,18 @@ func parseVariables(text string) ([]Pair, error) {
 	return all, nil
 }
 
-func commaVariables(text string) (all []Pair) {
+func (s variableSyntax) commas(text string) (all []Pair) {
 	text = strings.Trim(text, ", ")
 	for text != "" {
 		rest := ""
 		skip := 0
-		if inQuotes := quotedVariable.FindStringSubmatch(text); inQuotes != nil {
+		if inQuotes := quotedVariable.FindStringSubmatch(text); inQuotes != nil && s.likeShell {
 			skip = len(inQuotes[1])
 		}
-		if at := nextVariable.FindStringIndex(text[skip:]); at != nil {
+		if at := s.next.FindStringIndex(text[skip:]); at != nil {
 			text, rest = text[:skip+at[0]], strings.TrimLeft(text[skip+at[0]:], ", \t\r\n")
 		}
-		all, text = append(all, cutVariable(text)), rest
+		all, text = append(all, s.cut(text)), rest
 	}
 	return all
 }
@@ -440,10 +453,10 @@ func commaVariables(text string) (all []Pair) {
 // quotedVariable matches a first variable whose whole value is quoted, so its commas do not split.
 var quotedVariable = regexp.MustCompile(`^([^=,]+=\s*(?:"[^"\\]*"|'[^']*'))\s*(?:,|$)`)
 
-// variableLines parses one variable per line, or returns nil if the text has another form. If
+// lines parses one variable per line, or returns nil if the text has another form. If
 // all lines end in a comma, the commas are dropped. Empty lines and lines that begin with # are
 // ignored.
-func variableLines(text string) (all []Pair) {
+func (s variableSyntax) lines(text string) (all []Pair) {
 	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
 		line = strings.TrimSpace(line)
 		return line == "" || line[0] == '#'
@@ -453,7 +466,7 @@ func variableLines(text string) (all []Pair) {
 	}
 	commas := true
 	for i, line := range lines {
-		if !variableLine.MatchString(line) {
+		if !s.line.MatchString(line) {
 			return nil
 		}
 		lines[i] = strings.TrimSuffix(strings.TrimLeft(line, " \t"), "\r")
@@ -463,15 +476,24 @@ func variableLines(text string) (all []Pair) {
 		if commas {
 			line = strings.TrimSuffix(strings.TrimSpace(line), ",")
 		}
-		all = append(all, cutVariable(line))
+		all = append(all, s.cut(line))
 	}
 	return all
 }
 
-// cutVariable splits K=V exactly, and K = V without the spaces. Like a shell, it drops quotes
-// around the whole value, and export.
-func cutVariable(text string) Pair {
-	text = exported.ReplaceAllString(text, "")
+// cutEntry is cut for an entry of a list, which may be blank.
+func (s variableSyntax) cutEntry(text string) Pair {
+	if strings.TrimSpace(text) == "" {
+		return Pair{}
+	}
+	return s.cut(text)
+}
+
+// cut splits K=V exactly, and K = V without the spaces.
+func (s variableSyntax) cut(text string) Pair {
+	if s.likeShell {
+		text = exported.ReplaceAllString(text, "")
+	}
 	name, value, ok := strings.Cut(text, "=")
 	if !ok {
 		return Pair{Value: text} // rejected later, as it has no name
@@ -479,7 +501,7 @@ func cutVariable(text string) Pair {
 	if plain := strings.TrimSpace(name); plain != name {
 		name, value = plain, strings.TrimSpace(value)
 	}
-	if inner := quotedWhole.FindStringSubmatch(value); inner != nil {
+	if inner := quotedWhole.FindStringSubmatch(value); inner != nil && s.likeShell {
 		value = inner[1] + inner[2]
 	}
 	return Pair{name, value}
@@ -491,8 +513,8 @@ var (
 )
 
 // parseJSONPairs parses an object, or a list of strings and objects; isJSON reports whether the
-// text begins like one.
-func parseJSONPairs(text, is string) (all []Pair, isJSON bool, err error) {
+// text begins like one. cut splits a string.
+func parseJSONPairs(text string, cut func(string) Pair) (all []Pair, isJSON bool, err error) {
 	text = strings.TrimSpace(text)
 	if !strings.HasPrefix(text, "{") && !strings.HasPrefix(text, "[") {
 		return nil, false, nil
@@ -506,15 +528,15 @@ func parseJSONPairs(text, is string) (all []Pair, isJSON bool, err error) {
 	if d.More() {
 		return nil, true, Invalidf("unexpected text after the JSON value")
 	}
-	all, err = pairsOf(value, is)
+	all, err = pairsOf(value, cut)
 	return all, true, err
 }
 
 // pairsOf converts a decoded JSON or YAML value to pairs.
-func pairsOf(value any, is string) (all []Pair, err error) {
+func pairsOf(value any, cut func(string) Pair) (all []Pair, err error) {
 	switch value := value.(type) {
 	case string:
-		return []Pair{cutPair(value, is)}, nil
+		return []Pair{cut(value)}, nil
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(value)) {
 			text, err := scalarText(value[name])
@@ -530,7 +552,7 @@ func pairsOf(value any, is string) (all []Pair, err error) {
 				return nil, Invalidf("lists cannot be nested")
 			}
 			inner = fromNameValue(inner)
-			more, err := pairsOf(inner, is)
+			more, err := pairsOf(inner, cut)
 			if err != nil {
 				return nil, err
 			}
@@ -551,13 +573,11 @@ func fromNameValue(value any) any {
 	return value
 }
 
-func cutPair(line, is string) Pair {
-	name, value, ok := strings.Cut(line, is)
+func cutHeader(line string) Pair {
+	name, value, ok := strings.Cut(line, ":")
 	switch {
 	case strings.TrimSpace(line) == "":
 		return Pair{}
-	case is == "=":
-		return cutVariable(line)
 	case !ok:
 		return Pair{Value: line} // rejected later, as it has no name
 	}
@@ -583,7 +603,7 @@ func parseObject(text string) ([]Pair, error) {
 	if !strings.HasPrefix(strings.TrimSpace(text), "{") {
 		return nil, Invalidf(`expected an object of strings, such as {"K": "V"}`)
 	}
-	all, _, err := parseJSONPairs(text, "")
+	all, _, err := parseJSONPairs(text, nil)
 	if err != nil {
 		return nil, Invalidf(`expected an object of strings, such as {"K": "V"}: %v`, err)
 	}

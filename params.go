@@ -218,6 +218,9 @@ func (j Job) TakesParams() bool { return len(j.Params) > 0 || j.paramsInOptions(
 
 // paramsInOptions returns the names in the references of the job's options.
 func (j Job) paramsInOptions() (names []string) {
+	if j.Legacy {
+		return nil
+	}
 	for _, text := range j.ExecutorConfig {
 		if !strings.Contains(text, "{{param ") {
 			continue

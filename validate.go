@@ -86,6 +86,7 @@ var jobChecks = []func(Job, ClusterConfig) error{
 	Job.checkBefore,
 	Job.checkAfter,
 	Job.checkCompat,
+	Job.checkLegacy,
 }
 
 // Warnings lists, one per line, valid settings that are probably mistakes. It does not check

@@ -321,7 +321,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		d.attemptDone(&orrerypb.AttemptDone{Member: a.member, Attempt: a.ref(), Result: result})
 		return
 	}
-	d.send(m, &orrerypb.RunAttempt{
+	run := &orrerypb.RunAttempt{
 		Term:           d.term,
 		Session:        m.session,
 		Incarnation:    a.incarnation,
@@ -343,7 +343,12 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		Secrets:        secrets,
 		StartByNs:      d.startBy(a, m),
 		Confinement:    wire.FromConfinement(d.catalog.Confinement(a.job)),
-	})
+		Legacy:         a.job.Legacy,
+	}
+	if m.knowsParams { // 1.0.0 does not know Legacy; older members read the options as they were meant
+		run = wire.TranslateLegacy(run)
+	}
+	d.send(m, run)
 }
 
 // startBy returns the deadline for starting a first attempt, by its member's boot-time clock, or 0

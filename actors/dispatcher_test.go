@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -75,7 +77,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 	k.d.sendRun(&attempt{
 		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1", incarnation: 1, restartable: true,
 		job: &orrery.Job{
-			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive,
+			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive, Legacy: true,
 			ExecutorConfig: map[string]string{"command": "true"}, Params: orrery.Params{"n": {Default: new("1")}}, Metadata: inShop,
 		},
 		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Date: 11, Cause: uint32(orrery.CauseChain), Parents: parents},
@@ -89,7 +91,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 			t.Errorf("the order has no %s", field.Name())
 		}
 	}
-	if got := k.theRun("m1").GetParents(); len(got) != 1 || got[0] != parents[0] {
+	if got := k.theRun("m1").GetParents(); len(got) != 1 || !proto.Equal(got[0], parents[0]) {
 		t.Errorf("the parents are %v", got)
 	}
 }

@@ -6,6 +6,8 @@ package proto
 import (
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -44,7 +46,7 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 		OnLost: uint32(j.OnLost), Delivery: uint32(j.Delivery), Join: uint32(j.Join),
 		Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, History: int64(j.History), Compat: uint32(j.Compat),
 		Needs: fromNeeds(j.Needs), Days: FromDays(j.Days), ForDate: uint32(j.ForDate), WaitFor: fromNeeds(j.WaitFor), FinishBy: j.FinishBy,
-		Params: FromParams(j.Params), Uses: j.Uses, PauseAfter: int64(j.PauseAfter),
+		Params: FromParams(j.Params), Uses: j.Uses, PauseAfter: int64(j.PauseAfter), Legacy: j.Legacy,
 	}
 	if j.Retry != (orrery.Retry{}) {
 		w.Retry = fromRetry(j.Retry)
@@ -60,6 +62,18 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 		}
 	}
 	return w
+}
+
+// TranslateLegacy returns a legacy attempt with the options of [orrery.Job.Translated], and any other attempt as it
+// is. It does not modify run.
+func TranslateLegacy(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
+	if !run.GetLegacy() {
+		return run
+	}
+	job := FromJob(ToJob(&orrerypb.Job{Legacy: true, Executor: run.Executor, ExecutorConfig: run.ExecutorConfig, Processors: run.Processors}).Translated())
+	run = proto.CloneOf(run)
+	run.ExecutorConfig, run.Processors = job.ExecutorConfig, job.Processors
+	return run
 }
 
 // ToJob is the inverse of FromJob. Unknown enumeration values are preserved for Validate to
@@ -85,7 +99,7 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 		History: int(w.GetHistory()), Notify: toNotify(w.GetNotify()), Compat: orrery.Compat(narrow(w.GetCompat())),
 		Needs: toNeeds(w.GetNeeds()), Days: ToDays(w.GetDays()), ForDate: orrery.ForDate(narrow(w.GetForDate())),
 		WaitFor: toNeeds(w.GetWaitFor()), FinishBy: w.GetFinishBy(),
-		Params: ToParams(w.GetParams()), Uses: w.GetUses(), PauseAfter: int(w.GetPauseAfter()),
+		Params: ToParams(w.GetParams()), Uses: w.GetUses(), PauseAfter: int(w.GetPauseAfter()), Legacy: w.GetLegacy(),
 	}
 	for _, t := range w.GetTriggers() {
 		j.Triggers = append(j.Triggers, ToTrigger(t))

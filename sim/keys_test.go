@@ -92,6 +92,7 @@ var storedKeys = map[string]string{
 	"job-owner":           "store: TestFindJobs",
 	"job-metadata":        "httpapi: TestEachFilterOfJobs",
 	"job-labels":          "httpapi: TestEachFilterOfJobs",
+	"job-legacy":          "httpapi: TestAnOlderJobRunsAsItDidUntilItIsWrittenAgain",
 	"job-owner-email":     "notify: TestTheOwnerIsMailed",
 	"job-executor":        "actors: TestAMemberOffersOtherExecutors, TestRunAttemptSetsEveryField",
 	"job-executor-config": "actors: TestRunAttemptSetsEveryField; executor: the tests of each executor",
@@ -153,7 +154,7 @@ func writeAndReadBack(t *testing.T, s *scenario.Scenario) *Result {
 	defer l.Close()
 	put := script.Put(orrery.Job{
 		Name: "a", Schedule: "@manually", DisplayName: "A", Description: "a job", Owner: "ops", OwnerEmail: "ops@example.org",
-		Metadata: map[string]string{"team": "ops"}, Labels: map[string]string{"tier": "1"},
+		Metadata: map[string]string{"team": "ops"}, Labels: map[string]string{"tier": "1"}, Legacy: true,
 		Executor: "shell", ExecutorConfig: map[string]string{"command": "true"}, Processors: map[string]map[string]string{"log": {}},
 	})
 	get := &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a", Consistent: true}}}

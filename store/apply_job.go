@@ -42,7 +42,7 @@ func (c *transaction) write(command *orrerypb.PutJob) *job {
 	}
 	c.settle(j, command.Settle)
 	c.setVersion(j, &orrerypb.JobRecord{
-		Job: command.Job, Secrets: command.Secrets, Admin: c.raisedTo(versionSecrets) && c.author.GetAdmin(),
+		Job: command.Job, Secrets: command.Secrets, Admin: c.raisedTo(versionSecrets) && c.author.GetAdmin(), LegacyKnown: c.writesLegacyKnown(),
 	}, command.NextNs)
 	c.emitWritten(j, EventJobPut)
 	c.trim(j)
@@ -95,8 +95,9 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	if former != nil {
 		record.CreatedNs = former.Record.CreatedNs
 	}
-	j.def, j.Version = c.s.define(record), record.Version
+	j.def, j.Version = c.s.define(c.s.shown(c.t, record)), record.Version
 	record.TriggersSinceNs = c.triggersSince(j.def, former)
+	j.def.Record.TriggersSinceNs = record.TriggersSinceNs // it may be a copy
 	j.Disabled = record.Job.Disabled
 	if c.raisedTo(versionScopes) {
 		j.Scope = j.def.Job.Scope()
@@ -227,9 +228,7 @@ func (c *transaction) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer 
 		return refused
 	}
 	c.settle(j, command.Settle)
-	c.setVersion(j, &orrerypb.JobRecord{
-		Job: withDisabled(j.def.Record.Job, !command.Enabled), Secrets: j.def.Record.Secrets, Admin: j.def.Record.Admin,
-	}, next)
+	c.setVersion(j, c.toggled(j, !command.Enabled), next)
 	c.emitWritten(j, kind)
 	return changedJob(j)
 }

@@ -88,7 +88,7 @@ func (j *lazyJob) view() *orrerypb.JobView {
 	if def := j.q.s.versions.get(j.uid, v.State.Version); def != nil {
 		v.Record = def.Record
 	} else {
-		v.Record = loadDefinition(j.q.t, j.uid, v.State.Version)
+		v.Record = j.q.s.shown(j.q.t, loadDefinition(j.q.t, j.uid, v.State.Version))
 	}
 	if j.q.s.kv.count(edgeSpace) == 0 {
 		return v
@@ -110,7 +110,7 @@ func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
 	if oldest := view.State.Oldest; req.GetFormer() && oldest != 0 {
 		for version := view.State.Version - 1; version >= oldest; version-- {
 			if record := loadDefinition(q.t, uid, version); q.sees(scopeOfJob(record.GetJob())) {
-				view.Former = append(view.Former, record)
+				view.Former = append(view.Former, q.s.shown(q.t, record))
 			}
 		}
 	}

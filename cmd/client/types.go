@@ -69,6 +69,7 @@ type Job struct {
 	History        *int                         `json:"history,omitzero"`         // number of ended executions to keep, in addition to the latest failure
 	Notify         *Notify                      `json:"notify,omitzero"`          // webhooks of the job, and when to send notifications
 	Compat         string                       `json:"compat,omitzero"`          // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
+	Legacy         bool                         `json:"legacy,omitzero"`          // the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference
 	Command        string                       `json:"command,omitzero"`         // shorthand for executor shell with this command
 	SkipCount      uint64                       `json:"skip_count,omitzero"`      // read-only: number of skipped due times
 	LastSkip       time.Time                    `json:"last_skip,omitzero"`       // read-only: time of the last skip

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -72,7 +73,7 @@ func jobApplyCommand() *cobra.Command {
 			"written first, and never pruned. apply lists the due times that they move or hold back.\n\n" +
 			"--scope marks the jobs as belonging to a team or repository. --prune deletes the jobs of that scope\n" +
 			"that the files do not define; without --scope, it deletes only jobs that have no scope. apply lists\n" +
-			"what it will delete, and asks for confirmation on a terminal.",
+			"what it will delete, also of a job's history, and asks for confirmation on a terminal.",
 		Example: "  orrery job apply -f backup.yml\n  orrery job apply -f jobs/ --scope shop --prune",
 		Args:    noArgs("did you mean -f %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -80,14 +81,14 @@ func jobApplyCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := confirmPrune(cmd, c, wanted, yes); err != nil {
+		if err := confirmPlan(cmd, c, wanted, yes); err != nil {
 			return d.all.withPositions(err)
 		}
 		return d.all.withPositions(applyJobs(cmd, c, s, wanted))
 	})
 	s.addFlags(cmd, false)
 	d.addFlags(cmd, "delete jobs of the scope that the files do not define")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "delete without asking for confirmation")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	return cmd
 }
 
@@ -100,28 +101,35 @@ func applyJobs(cmd *cobra.Command, c *client.Client, s outputFlags, wanted api.D
 	return err
 }
 
-// confirmPrune lists the jobs that would be deleted and asks for confirmation.
-func confirmPrune(cmd *cobra.Command, c *client.Client, wanted api.Declaration, yes bool) error {
-	names, err := jobsToPrune(cmd.Context(), c, wanted)
-	if err != nil || len(names) == 0 {
+// confirmPlan shows the cautions of a declaration and the jobs that it would delete, and asks for confirmation. It only
+// plans if there can be any.
+func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, yes bool) error {
+	if !wanted.Prune && !wanted.PruneScope && !slices.ContainsFunc(wanted.Jobs, func(j api.Job) bool { return j.MayNeedCaution() }) {
+		return nil
+	}
+	plan, err := c.Plan(cmd.Context(), wanted)
+	if err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "jobs to delete (%d): %s\n", len(names), strings.Join(names, ", "))
-	return confirm(cmd, yes, "Delete them?")
-}
-
-// jobsToPrune returns the jobs that a declaration would delete.
-func jobsToPrune(ctx context.Context, c *client.Client, wanted api.Declaration) (names []string, err error) {
-	if !wanted.Prune && !wanted.PruneScope {
-		return nil, nil
-	}
-	plan, err := c.Plan(ctx, wanted)
+	var deleted []string
+	question := ""
 	for _, change := range plan.Changes {
 		if change.Action == api.ActionDelete {
-			names = append(names, printer.Plain(change.Name))
+			deleted = append(deleted, printer.Plain(change.Name))
+		}
+		for _, caution := range change.Cautions {
+			fmt.Fprintf(cmd.ErrOrStderr(), "about to change job %s: %s\n", printer.Plain(change.Name), printer.Plain(caution))
+			question = "Apply these changes?"
 		}
 	}
-	return names, err
+	if deleted != nil {
+		fmt.Fprintf(cmd.ErrOrStderr(), "jobs to delete (%d): %s\n", len(deleted), strings.Join(deleted, ", "))
+		question = cmp.Or(question, "Delete them?")
+	}
+	if question == "" {
+		return nil
+	}
+	return confirm(cmd, yes, question)
 }
 
 // showChanges shows the plan that fetch returns, with its effects on due times and its warnings.

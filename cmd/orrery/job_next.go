@@ -15,6 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
@@ -180,7 +181,7 @@ func dueTable(zone *time.Location, dated bool) func([]api.Occurrence) printer.Ta
 
 func jobValidateCommand() *cobra.Command {
 	var s outputFlags
-	var files []string
+	var files, jobEnv []string
 	var cfg orrery.ClusterConfig
 	cmd := &cobra.Command{
 		Use:   "validate -f FILE",
@@ -209,8 +210,9 @@ func jobValidateCommand() *cobra.Command {
 			for _, d := range all.others {
 				printWarnings(cmd.ErrOrStderr(), d.Kind(), d.Name(), append(d.Warnings(), d.Named.Warnings(cfg, now)...))
 			}
-			for _, v := range checked {
-				printWarnings(cmd.ErrOrStderr(), "job", v.Name, v.Warnings)
+			for i, v := range checked {
+				checked[i].Warnings = append(v.Warnings, notInherited(jobs[i], jobEnv)...)
+				printWarnings(cmd.ErrOrStderr(), "job", v.Name, checked[i].Warnings)
 			}
 			return show(cmd, s, func(context.Context) ([]validJob, error) { return checked, nil }, validatedTable)
 		},
@@ -218,7 +220,18 @@ func jobValidateCommand() *cobra.Command {
 	s.addFlags(cmd, false)
 	fileFlag(cmd, &files)
 	cmd.Flags().StringVar(&cfg.Zone, "timezone", "", "the cluster's time zone (default: UTC)")
+	cmd.Flags().StringSliceVar(&jobEnv, "job-env", nil, "the agents' job-env: variables that jobs inherit besides the usual ones")
 	return cmd
+}
+
+// notInherited warns of the variables that a job uses but would not inherit, if an agent had them. It leaves out names in
+// lower case, which are a script's own by convention.
+func notInherited(job orrery.Job, jobEnv []string) []string {
+	names := slices.DeleteFunc(job.OuterVariables(), func(name string) bool { return name != strings.ToUpper(name) || task.IsInherited(name, "", jobEnv) })
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{"uses $" + strings.Join(names, ", $") + ", which jobs do not inherit from the agent: set it in the job's env, or list it in the agent's job-env and in --job-env"}
 }
 
 // usesClusterZone reports whether a valid job depends on the cluster's time zone.

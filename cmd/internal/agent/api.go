@@ -9,11 +9,13 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
@@ -73,7 +75,7 @@ func (m *member) apiOptions(tokens []httpapi.Token, out error) httpapi.Options {
 	}
 	proxies, _ := m.cfg.Proxies() // checked with the configuration
 	return httpapi.Options{
-		Out: out, TrustedProxies: proxies,
+		Out: out, TrustedProxies: proxies, Withheld: task.Withheld(os.Environ(), m.cfg.JobEnv),
 		Tokens: tokens, Scoped: m.file.get().Scoped, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
 		MaxBody: int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
 		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.withAudit(m.logger("api")), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,

@@ -64,7 +64,7 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		Timeout: time.Duration(j.Timeout), KillGrace: time.Duration(j.KillGrace),
 		StartDeadline: time.Duration(j.StartDeadline), Deadline: time.Duration(j.Deadline),
 		Needs: c.needs(j), Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Processors: j.Processors, History: int(j.History),
-		Notify: c.notify(j.Notify),
+		Notify: c.notify(j.Notify), Legacy: j.Legacy,
 	}
 	c.scope(&w, j.Scope)
 	c.enum(&w.ForDate, j.ForDate)
@@ -312,7 +312,7 @@ func FromDomain(w orrery.Job) Job {
 		StartDeadline: Duration(w.StartDeadline), Deadline: Duration(w.Deadline),
 		OnLost: enumName(w.OnLost), Delivery: enumName(w.Delivery), Join: enumName(w.Join),
 		Executor: w.Executor, ExecutorConfig: w.ExecutorConfig, History: CountOrDefault(w.History),
-		Notify: fromNotify(w.Notify), Compat: enumName(w.Compat),
+		Notify: fromNotify(w.Notify), Compat: enumName(w.Compat), Legacy: w.Legacy && w.LegacyChanges() != nil,
 	}
 	j.takeScope()
 	j.Processors = make(Processors, len(w.Processors)) // never null, as in Dkron

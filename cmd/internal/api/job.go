@@ -81,6 +81,7 @@ type Job struct {
 	History       CountOrDefault    `json:"history,omitempty" doc:"number of ended executions to keep, in addition to the latest failure"`
 	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
 	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`
+	Legacy        bool              `json:"legacy,omitempty" doc:"the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference"`
 	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"shorthand for executor shell with this command"`
 
 	SkipCount    uint64 `json:"skip_count,omitempty" readOnly:"true" doc:"number of skipped due times"`

@@ -238,6 +238,7 @@ type Change struct {
 	Error  string   `json:"error,omitempty" doc:"why the change failed"`
 
 	Warnings []string `json:"warnings,omitempty" doc:"valid but probably unintended settings"`
+	Cautions []string `json:"cautions,omitempty" doc:"those of the warnings that say how an update changes the job, although its definition may look the same"`
 
 	Changes      []FieldChange `json:"changes,omitempty" doc:"changes of an update, by field"`
 	Version      uint64        `json:"version,omitempty" doc:"current version of the job; absent if there is none"`

@@ -15,6 +15,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/host"
 )
 
@@ -250,7 +251,7 @@ func (s *slot) start(before *startedSupervisor) (*startedSupervisor, error) {
 	}
 	defer stderr.Close()
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Env = withoutAgentVariables(os.Environ())
+	cmd.Env = task.WithoutAgentVariables(os.Environ())
 	cmd.Stdout, cmd.Stderr = stderr, stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
@@ -265,29 +266,6 @@ func (s *slot) start(before *startedSupervisor) (*startedSupervisor, error) {
 		close(child.exited)
 	}()
 	return child, nil
-}
-
-// agentVariables are variables that are only meant for the agent, such as credentials, sockets and
-// directories from a service manager.
-var agentVariables = []string{
-	"ORRERY_", "DKRON_",
-	"CREDENTIALS_DIRECTORY", "STATE_DIRECTORY", "LOGS_DIRECTORY", "CACHE_DIRECTORY", "RUNTIME_DIRECTORY", "CONFIGURATION_DIRECTORY",
-	"NOTIFY_SOCKET", "LISTEN_", "WATCHDOG_", "INVOCATION_ID", "JOURNAL_STREAM", "SYSTEMD_EXEC_PID", "MEMORY_PRESSURE_", "MAINPID",
-}
-
-// withoutAgentVariables removes the agent's own configuration, including keys and tokens, from the
-// environment of jobs.
-func withoutAgentVariables(env []string) (rest []string) {
-next:
-	for _, v := range env {
-		for _, begin := range agentVariables {
-			if strings.HasPrefix(v, begin) {
-				continue next
-			}
-		}
-		rest = append(rest, v)
-	}
-	return rest
 }
 
 // Separate ends [Options.OneSupervisor]: it starts another supervisor for new attempts. The first one stays

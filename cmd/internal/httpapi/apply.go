@@ -510,7 +510,7 @@ func (d *planner) planned(yield func(api.Change) bool) {
 		}
 		w := d.describe(l)
 		if !yield(api.Change{
-			Name: w.name, Action: w.action, Fields: w.fields, Warnings: w.warnings,
+			Name: w.name, Action: w.action, Fields: w.fields, Warnings: w.warnings, Cautions: w.cautions,
 			Changes: w.changes, Version: w.version, ScheduleText: w.schedule, Next: w.next,
 		}) {
 			return

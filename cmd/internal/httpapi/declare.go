@@ -40,6 +40,7 @@ type jobChange struct {
 	tally *orrerypb.Tally // counters imported with a new job; nil: none
 
 	warnings []string
+	cautions []string // some of the warnings
 	changes  []api.FieldChange
 	schedule string // human-readable
 	next     []api.Occurrence
@@ -163,7 +164,7 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 		list.Jobs = nil // other definitions alone must not prune all jobs
 	}
 	list.Prune, list.PruneScope, list.Scope = list.Prune || q.Prune, list.PruneScope || q.PruneScope, cmp.Or(list.Scope, q.Scope)
-	d.scope = list.Scope
+	d.scope, d.withheld = list.Scope, a.withholding(d.ctx, d.catalog, a.candidates())
 	if err := cmp.Or(checkScope(list), d.checkOwners()); err != nil {
 		return nil, err
 	}
@@ -211,6 +212,7 @@ type planner struct {
 	version  uint32          // of the state
 	existing map[string]*existingJob
 	now      time.Time
+	withheld withholding
 	next     int    // number of due times to return for each job
 	scope    string // of the list
 
@@ -387,7 +389,11 @@ func (d *planner) describe(l *listedJob) jobChange {
 		job, _ = read.Job.ToDomain(d.cfg)
 	}
 	wanted := d.compare(read, job)
-	wanted.warnings = slices.Concat(textWarnings(read), warnings, wanted.warnings, d.useWarnings(job), job.WaitWarnings(d.cfg, d.now, d.jobAfter))
+	if wanted.action == api.ActionUpdate && read.Job.MayNeedCaution() {
+		wanted.cautions = read.Job.Cautions(wire.ToJob(d.existing[job.Name].view().GetRecord().GetJob()), job, d.cfg)
+	}
+	wanted.warnings = slices.Concat(wanted.cautions, textWarnings(read), warnings, wanted.warnings, d.useWarnings(job),
+		job.WaitWarnings(d.cfg, d.now, d.jobAfter), d.withheld.warnings(d.call, wanted.job))
 	d.addSchedule(&wanted)
 	return wanted
 }
@@ -470,8 +476,8 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 		current, desired = current.Redacted(), shown
 	}
 	d.action, d.fields = api.ActionUpdate, api.Differing(withExplicitDefaults(current, cfg), withExplicitDefaults(desired, cfg))
-	if len(d.fields) == 0 {
-		d.action = api.ActionNone
+	if len(d.fields) == 0 || current.Legacy && slices.Equal(d.fields, []string{"legacy"}) { // the unchanged file of a legacy job
+		d.action, d.fields, d.job.Legacy = api.ActionNone, nil, current.Legacy
 		return d
 	}
 	show := orrery.Job.ForReaders

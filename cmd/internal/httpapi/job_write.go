@@ -129,8 +129,24 @@ func (c *call) jobOfBody(k catalog) (job orrery.Job, tally *orrerypb.Tally, sour
 		c.warnAboutJob(job.Name, "created as a copy: job "+path+", named in the path, is unchanged")
 	}
 	keepEmptyConcurrency(body, &job)
-	err = c.assignScope(&job, k)
+	if err = c.assignScope(&job, k); err == nil {
+		for _, text := range append(c.cautions(j, job, k.cfg), c.api.withholding(c.r.Context(), k, c.api.candidates()).warnings(c, job)...) {
+			c.warnAboutJob(job.Name, text)
+		}
+	}
 	return job, importedTally(j), source, err
+}
+
+// cautions returns the cautions about replacing the stored job, if there is one, with j.
+func (c *call) cautions(j *api.Job, job orrery.Job, cfg orrery.ClusterConfig) []string {
+	if !j.MayNeedCaution() {
+		return nil
+	}
+	view, _, err := c.api.readJob(c.r.Context(), job.Name)
+	if err != nil {
+		return nil
+	}
+	return j.Cautions(wire.ToJob(view.GetRecord().GetJob()), job, cfg)
 }
 
 // keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.

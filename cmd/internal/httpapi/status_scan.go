@@ -27,8 +27,9 @@ const (
 	// scanReuse is how long the result of scanning many jobs is used. A scan of 100,000 takes about a second.
 	scanReuse = time.Minute
 
-	// scanWait is how long a status waits for a scan, before it uses the previous result.
-	scanWait = 2 * time.Second
+	// scanWait is how long a status waits for a scan before it uses the previous result. Together with probeTimeout,
+	// it must stay below peerTimeout.
+	scanWait = 700 * time.Millisecond
 )
 
 // get returns the result of scan, which runs in the background, one at a time and for at most scanReuse. With

@@ -86,10 +86,11 @@ func (a *API) testJob(c *call, q testJobParams) error {
 	if against := placement.Confinement.Against(orrery.Candidate{Tags: a.backend.Self().Tags, UsersUnknown: true}); against != "" {
 		return orrery.Errorf(orrery.Conflict, "job %q cannot run here: %s %s", job.Name, a.self, against)
 	}
-	return a.runTest(c, &orrerypb.RunAttempt{
+	return a.runTest(c, wire.TranslateLegacy(&orrerypb.RunAttempt{
 		Job: job.Name, Cause: uint32(orrery.CauseManual), Executor: job.Executor, ExecutorConfig: job.ExecutorConfig, Secrets: secrets, Params: params, Date: int32(job.DateAt(cfg, time.Now())),
 		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestRunTime), maxTestRunTime)), KillGraceNs: int64(job.KillGrace), Confinement: wire.FromConfinement(placement.Confinement),
-	})
+		Legacy: job.Legacy,
+	}))
 }
 
 // admitTest chooses the member for a test run, unless one is requested, and records the run in the audit log.

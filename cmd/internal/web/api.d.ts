@@ -213,6 +213,8 @@ export interface Change {
   error?: string;
   /** valid but probably unintended settings */
   warnings?: Array<string>;
+  /** those of the warnings that say how an update changes the job, although its definition may look the same */
+  cautions?: Array<string>;
   /** changes of an update, by field */
   changes?: Array<FieldChange>;
   /** current version of the job; absent if there is none */
@@ -678,6 +680,8 @@ export interface Job {
   notify?: Notify | null;
   /** dkron: behave like Dkron where the two differ. Default: the cluster's setting */
   compat?: "none" | "dkron";
+  /** the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference */
+  legacy?: boolean;
   /** shorthand for executor shell with this command */
   command?: string;
   /** number of skipped due times */

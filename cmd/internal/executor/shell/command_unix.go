@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -88,26 +87,6 @@ func newProgram(c command, u platform.User, run *orrerypb.RunAttempt, s *supervi
 	return &program{path, c.Args, syscall.ProcAttr{Env: env.Lines, Dir: dir, Sys: &syscall.SysProcAttr{Setpgid: true, Credential: u.Credential}}}, nil
 }
 
-// inheritedVariables are the variables of the agent that all jobs get. Others may be secret, such as
-// AWS_SECRET_ACCESS_KEY or OTEL_EXPORTER_OTLP_HEADERS.
-var inheritedVariables = []string{
-	"PATH", "HOME", "USER", "LOGNAME", "SHELL", "HOSTNAME", "TMPDIR", "TZ", "LANG", "LANGUAGE", "LC_*",
-	"SSL_CERT_FILE", "SSL_CERT_DIR", "GOOGLE_APPLICATION_CREDENTIALS",
-}
-
-// proxyVariables are variables that jobs get too, unless they contain a user or password.
-var proxyVariables = []string{"http_proxy", "https_proxy", "all_proxy", "no_proxy"}
-
-// isInherited reports whether jobs inherit a variable of the agent. more is the job-env setting.
-func isInherited(name, value string, more []string) bool {
-	named := func(pattern string) bool {
-		begin, all := strings.CutSuffix(pattern, "*")
-		return name == pattern || all && strings.HasPrefix(name, begin)
-	}
-	return slices.ContainsFunc(inheritedVariables, named) || slices.ContainsFunc(more, named) ||
-		slices.Contains(proxyVariables, strings.ToLower(name)) && !strings.Contains(value, "@")
-}
-
 // defaultPath is the default search path for programs.
 const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -116,7 +95,7 @@ const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 func baseEnvironment(u platform.User, more []string) *task.Variables {
 	env := &task.Variables{}
 	for _, line := range os.Environ() {
-		if name, value, _ := strings.Cut(line, "="); isInherited(name, value, more) {
+		if name, value, _ := strings.Cut(line, "="); task.IsInherited(name, value, more) {
 			env.Set(name, value)
 		}
 	}

@@ -308,6 +308,9 @@ func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	}
 	withDate := maps.Clone(params)
 	withDate[orrery.DateParam] = orrery.Date(p.run.GetDate()).String()
+	if p.run.GetLegacy() {
+		withDate = nil
+	}
 	config, err := orrery.FillOptions(p.run.GetExecutor(), p.run.GetExecutorConfig(), p.secrets, withDate)
 	if err != nil {
 		return task.Plan{}, err

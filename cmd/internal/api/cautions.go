@@ -1,0 +1,85 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// Release 1.0.0 reads some definitions differently from earlier ones, so writing an unchanged file again may
+// change its job.
+
+// MayNeedCaution is a check that needs no stored job: if it fails, [Job.Cautions] returns nothing.
+func (j *Job) MayNeedCaution() bool {
+	w, _ := j.convert(orrery.ClusterConfig{})
+	return j.explicitZeros() != nil || j.StartsAt.Location() == unzoned || j.ExpiresAt.Location() == unzoned || !w.Legacy && w.LegacyChanges() != nil
+}
+
+// Cautions says in words what changes if j replaces a stored job only because j is no longer read as it used to
+// be, and how to avoid that. w is the result of [Job.ToDomain].
+func (j *Job) Cautions(stored, w orrery.Job, cfg orrery.ClusterConfig) (all []string) {
+	for _, zero := range j.explicitZeros() {
+		if zero.changes(stored.WithDefaults(cfg), w.WithDefaults(cfg)) {
+			all = append(all, fmt.Sprintf("%s: 0 %s; to get the default, omit the field", zero.field, zero.effect))
+		}
+	}
+	for _, t := range []struct {
+		field         string
+		written       Time
+		before, after time.Time
+	}{{"starts_at", j.StartsAt, stored.StartsAt, w.StartsAt}, {"expires_at", j.ExpiresAt, stored.ExpiresAt, w.ExpiresAt}} {
+		if t.before.Equal(t.written.In(time.UTC)) && !t.before.Equal(t.after) {
+			before := t.before.UTC().Format(time.RFC3339)
+			all = append(all, fmt.Sprintf("%s: moves from %s to %s, because a time without an offset is in the job's time zone, %s; to keep it, write %[2]s",
+				t.field, before, t.after.UTC().Format(time.RFC3339), zoneOf(w, cfg)))
+		}
+	}
+	if stored.Legacy && !w.Legacy {
+		had := stored.LegacyChanges()
+		for _, change := range w.LegacyChanges() {
+			if slices.Contains(had, change) {
+				all = append(all, fmt.Sprintf("%s: changes its meaning: %s; to keep the meaning that it had before release 1.0.0, write legacy: true", change.Option, change.Now))
+			}
+		}
+	}
+	return all
+}
+
+// zeroField is a field in which 0 used to select the default.
+type zeroField struct {
+	field, effect string
+	changes       func(before, after orrery.Job) bool // both with their defaults
+}
+
+// explicitZeros returns those of these fields that the job sets to 0.
+func (j *Job) explicitZeros() (all []zeroField) {
+	add := func(isZero bool, field, effect string, changes func(before, after orrery.Job) bool) {
+		if isZero {
+			all = append(all, zeroField{field, effect, changes})
+		}
+	}
+	const noTime = DurationOrDefault(orrery.NoTime)
+	add(j.History.IsNone(), "history", "deletes the job's history except its latest failure, and keeps none from now on",
+		func(before, after orrery.Job) bool { return before.History != after.History })
+	add(j.KillGrace == noTime, "kill_grace", "kills the job without time to clean up",
+		func(before, after orrery.Job) bool { return before.KillGrace != after.KillGrace })
+	add(j.MisfireWindow == noTime, "misfire_window", "stops catching up on missed due times",
+		func(before, after orrery.Job) bool { return before.MisfireWindow != after.MisfireWindow })
+	add(j.MisfireMax.IsNone(), "misfire_max", "turns misfire all into skip, so missed due times no longer run",
+		func(before, after orrery.Job) bool {
+			return before.Misfire == orrery.MisfireAll && j.Misfire == before.Misfire.String()
+		})
+	add(j.QueueLimit.IsNone(), "queue_limit", "turns overlap queue into skip, so runs no longer wait their turn",
+		func(before, after orrery.Job) bool {
+			return before.Overlap == orrery.OverlapQueue && j.Overlap == before.Overlap.String()
+		})
+	if j.Retry != nil && j.Retry.Backoff != nil {
+		const effect = "removes the delay between attempts"
+		hadDelay := func(before, _ orrery.Job) bool { return before.Retry.Backoff.Initial != orrery.NoTime }
+		add(j.Retry.Backoff.Initial == noTime, "retry.backoff.initial", effect, hadDelay)
+		add(j.Retry.Backoff.Max == noTime, "retry.backoff.max", effect, hadDelay)
+	}
+	return all
+}
