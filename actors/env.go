@@ -46,6 +46,7 @@ const (
 	JanitorName    = "janitor"
 	WatcherName    = "watcher"
 	NotifierName   = "notifier"
+	ComparerName   = "comparer"
 )
 
 // Env is an actor's interface to the world. All effects go through it, and only during Receive.

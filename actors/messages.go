@@ -457,6 +457,27 @@ type VersionRead struct {
 	Version uint32
 }
 
+// ReadHash requests the hash of the state, for the Comparer. The answer is HashRead. With Asked, it
+// comes once that entry is applied, unless the same member has asked again by then.
+type ReadHash struct {
+	Asked *orrerypb.AskHash // nil: of the current state
+}
+
+type HashRead struct {
+	Asked       *orrerypb.AskHash
+	Index, Term uint64
+	Hash        uint64
+	Known       bool // false: the entry was applied too long ago, or in another term
+
+	Compares bool   // all servers can compare their states
+	Jobs     int    // in the current state
+	Leader   string // according to the log; "": unknown
+	Idle     bool   // this server leads the log, but its actors do not
+}
+
+// SetDiverged makes the Store stop or resume answering clients and leading. From the Comparer.
+type SetDiverged struct{ Diverged bool }
+
 // Read passes on a client's read request. The answer is ReadDone.
 type Read struct {
 	ReplyTo string
@@ -493,6 +514,10 @@ func Kinds() []any {
 		ReadExecutions{}, ExecutionsRead{}, ReadSecrets{}, SecretsRead{}, ReadStarts{}, StartsRead{}, ReadOutbox{}, OutboxRead{},
 		ReadNotifications{}, NotificationsRead{}, ReadRetention{}, RetentionRead{}, ReadJob{}, JobRead{}, ReadVersion{}, VersionRead{},
 		Read{}, ReadDone{}, CatalogChanged{}, ReadWatches{}, WatchesRead{}, WatchesHeard{}, WatchProblems{},
+		ReadHash{}, HashRead{}, SetDiverged{},
+
+		// Of the Comparer.
+		comparerWake{}, ChooseState{}, Rebuilt{}, Compared{}, (*orrerypb.AskHash)(nil), (*orrerypb.HashKnown)(nil),
 
 		// Their timers.
 		beat{}, chainWake{}, collected{}, dispatcherTick{}, finishTurn{}, gatewayAgain{}, gatewayOverdue{}, janitorWake{}, notifierWake{},

@@ -19,6 +19,9 @@ type Ports struct {
 	State  *store.State // servers only
 	Notify Notify       // servers only
 
+	Replica  Replica // servers only; nil: the server does not compare its state
+	Diverged uint64  // as last passed to Replica.SetDiverged, by any incarnation
+
 	Disk       store.Disk
 	Supervisor Supervisor
 	Membership Membership
@@ -49,6 +52,9 @@ func (p Ports) Actors() []Named {
 	if !p.Server {
 		return everywhere
 	}
+	if p.Replica != nil {
+		everywhere = slices.Insert(everywhere, 0, Named{ComparerName, func(env Env) Actor { return NewComparer(env, p.Log, p.Replica, p.Diverged) }})
+	}
 	return append([]Named{
 		{ProposerName, func(env Env) Actor { return NewProposer(env, p.Log) }},
 		{DispatcherName, func(env Env) Actor { return NewDispatcher(env, p.Log) }},
@@ -56,7 +62,7 @@ func (p Ports) Actors() []Named {
 		{ChainName, func(env Env) Actor { return NewChain(env) }},
 		{JanitorName, func(env Env) Actor { return NewJanitor(env) }},
 		{NotifierName, func(env Env) Actor { return NewNotifier(env, p.Notify) }},
-		{StoreName, func(env Env) Actor { return NewStore(env, p.Log, p.State) }},
+		{StoreName, func(env Env) Actor { return &Store{env: env, log: p.Log, state: p.State, diverged: p.Diverged != 0} }},
 	}, everywhere...)
 }
 

@@ -42,6 +42,8 @@ type SnapshotRefused struct {
 //
 //	following ──store.LeadershipGained──▶ leading
 //	          ◀─store.LeadershipLost─────
+//
+// While its state has diverged it only follows; see store_compare.go.
 type Store struct {
 	env   Env
 	log   store.Log
@@ -50,6 +52,11 @@ type Store struct {
 	term   uint64   // of the current leadership; 0: none
 	active []string // actors that were notified of the leadership
 	clock  Clock
+
+	diverged bool
+	leader   string              // according to the log
+	declined uint64              // the term in which the log leads, but the actors do not; 0: none
+	asked    []*orrerypb.AskHash // for entries that are not applied yet
 
 	snapshot      *store.Snapshot // being read by the log; nil: none
 	snapshotID    uint64
@@ -75,8 +82,14 @@ func (s *Store) Receive(msg any) {
 	case store.LeadershipGained:
 		s.lead(m.Term)
 	case store.LeadershipLost:
+		s.declined = 0
 		s.stepDown()
+	case ReadHash:
+		s.readHash(m.Asked)
+	case SetDiverged:
+		s.setDiverged(m.Diverged)
 	case store.LeaderChanged:
+		s.leader = m.Leader
 		s.env.Send(Address{Actor: RosterName}, m)
 	case ClockHeard:
 		s.clock = m.Clock
@@ -100,7 +113,7 @@ func (s *Store) stale(msg any) bool {
 	case store.NextChunk:
 		return s.snapshot == nil || m.ID != s.snapshotID
 	case store.LeadershipLost:
-		return m.Term != s.term
+		return m.Term != s.term && m.Term != s.declined
 	case ClockHeard: // a leader has its own time, and one from before a step is wrong
 		return s.term != 0 || m.Index != s.state.Meta().GetClockSet()
 	case SetClock:
@@ -116,11 +129,14 @@ func (s *Store) apply(m store.Committed) {
 	entry := s.decode(m)
 	s.emitProbes(m, entry)
 	catalog, stamped := s.state.Catalog(), s.state.Meta().GetLastAtNs()
-	answers, events := s.state.Apply(m.Index, m.Term, entry)
+	answers, events := s.state.Apply(m.Index, m.Term, s.planted(entry))
+	s.noteHash()
 	s.log.Applied(m.Index)
 	s.publishCatalog(catalog, s.active)
 	for _, e := range events {
-		s.env.Emit(e)
+		if !s.diverged { // they may be wrong, and are repeated after a rebuild
+			s.env.Emit(e)
+		}
 		if e.GetKind() == store.EventClockSet {
 			s.clock = s.clock.stepped(time.Duration(e.GetForNs()))
 			s.publishClock()
@@ -218,6 +234,10 @@ func (s *Store) lead(term uint64) {
 		s.env.Emit(ProbeGainedBeforeLost)
 	}
 	s.stepDown()
+	if s.declined = 0; s.diverged {
+		s.decline(term)
+		return
+	}
 	boot := s.env.Boot()
 	s.term, s.clock = term, Clock{Wall: s.clock.At(boot), Boot: boot}
 	if s.clock.Known() {
@@ -378,6 +398,7 @@ func (s *Store) restore(m store.Restore) {
 			s.env.Emit(ProbeStateReplaced)
 		}
 		s.env.Emit(StateHash{Index: s.state.Index(), Hash: s.state.Hash(), Restored: true})
+		s.noteHash()
 		if s.state.Meta().GetClockSet() != set {
 			s.clockReset()
 		}
@@ -425,7 +446,7 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 	case ReadVersion:
 		return m.ReplyTo, VersionRead{Ref: m.Ref, Version: s.state.Meta().GetVersion()}
 	case Read:
-		return m.ReplyTo, ReadDone{Ref: m.Ref, Response: s.state.Answer(m.Request)}
+		return m.ReplyTo, ReadDone{Ref: m.Ref, Response: s.respond(m.Request)}
 	default:
 		unexpected(StoreName, msg)
 		return

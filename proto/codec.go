@@ -160,6 +160,8 @@ var kinds = []kind{
 	{number: 13, message: (*orrerypb.ClientRequest)(nil), actors: []string{"gateway"}},
 	{number: 14, message: (*orrerypb.ClientReply)(nil), actors: []string{"gateway", "client"}},
 	{number: 15, message: (*orrerypb.Watches)(nil), actors: []string{"executor"}},
+	{number: 16, message: (*orrerypb.AskHash)(nil), actors: []string{"comparer"}},
+	{number: 17, message: (*orrerypb.HashKnown)(nil), actors: []string{"comparer"}},
 }
 
 var kindOf, kindByNumber = indexKinds()

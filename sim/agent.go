@@ -29,7 +29,8 @@ type modelAgent struct {
 	incarnation uint64
 	lane        *lane
 	host        *host
-	raft        *raft.Node // servers only
+	raft        *raft.Node   // servers only
+	replica     *replicaPort // servers only
 	gossip      *gossip.Node
 	state       *store.State      // servers only
 	newest      map[string]uint64 // the latest known incarnation of each member
@@ -99,6 +100,7 @@ func (l *modelAgent) openServer(ports *actors.Ports) {
 	}
 	l.raft = raft.New(raftHost{l}, w.stream("raft/"+m.name+"/"+Clock(w.now)), cfg, l.disk.Records("raft/"))
 	ports.Log, ports.State = l.raft, state
+	l.openReplica(ports)
 }
 
 // gossipMember returns the member's description of itself for gossip.
@@ -147,6 +149,10 @@ func (l *modelAgent) receive(from string, tag byte, body []byte) {
 	case frameRaft:
 		if l.raft != nil {
 			l.raft.Receive(from, body)
+		}
+	case frameState:
+		if l.replica != nil {
+			l.replica.receive(from, body)
 		}
 	case frameGossip:
 		if l.isNamesake(from) {

@@ -12,6 +12,7 @@ const (
 	frameActor  = 'A' // an envelope between actors, or between a client and a gateway
 	frameRaft   = 'R'
 	frameGossip = 'G'
+	frameState  = 'S' // of a rebuild
 )
 
 // clogged names a frame released from a clog, whose type the network does not know.

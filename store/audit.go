@@ -60,6 +60,7 @@ const (
 	ActionRemoveMember       = "remove_member"
 	ActionRemoveServer       = "remove_server"
 	ActionTransferLeadership = "transfer_leadership"
+	ActionChooseState        = "choose_state"
 	ActionTakeSnapshot       = "take_snapshot"
 	ActionSaveRecording      = "save_recording"
 	ActionRestoreSnapshot    = "restore_snapshot"

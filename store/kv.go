@@ -21,6 +21,8 @@ type kv struct {
 	busy bool   // a transaction is open; a nested one would deadlock
 	cuts []*cut // points in time that are being scanned
 
+	past pastHashes // values of sum
+
 	retired bool // closes with its last cut
 }
 

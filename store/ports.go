@@ -18,11 +18,12 @@ import (
 //   - report LeadershipGained on one server while a deposed leader still believes it leads;
 //   - begin with a snapshot and later entries after a restart, or replace the whole state by
 //     a snapshot while running;
+//   - replace a state that has diverged by an earlier snapshot, and deliver the entries after it again;
 //   - request a snapshot at any moment, and abandon it halfway.
 //
-// It never delivers an index twice or out of order to one incarnation of a server, delivers
-// different entries to different servers, reports LeadershipGained before all entries of
-// earlier terms were delivered, or has two leaders in one term.
+// Apart from that, it never delivers an index twice or out of order to one incarnation of a server.
+// It never delivers different entries to different servers, reports LeadershipGained before all
+// entries of earlier terms were delivered, or has two leaders in one term.
 type Log interface {
 	// Propose proposes entry under term. The result is the delivery of the entry itself, which
 	// contains the proposer's ticket, or ProposalFailed with the same seq. A log that does not

@@ -10541,6 +10541,152 @@ func (x *Watches) GetWatches() []*WatchedTrigger {
 	return nil
 }
 
+// AskHash: Comparer to the Comparers of the other voters, from version 7. Lost: the next round asks again.
+type AskHash struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"` // that asks
+	Round         uint64                 `protobuf:"varint,2,opt,name=round,proto3" json:"round,omitempty"`
+	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"` // of an entry that it has applied
+	Term          uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`   // of that entry
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AskHash) Reset() {
+	*x = AskHash{}
+	mi := &file_orrery_proto_msgTypes[109]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AskHash) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AskHash) ProtoMessage() {}
+
+func (x *AskHash) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[109]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
+func (*AskHash) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{109}
+}
+
+func (x *AskHash) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *AskHash) GetRound() uint64 {
+	if x != nil {
+		return x.Round
+	}
+	return 0
+}
+
+func (x *AskHash) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *AskHash) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+// HashKnown answers AskHash once the entry is applied. There is no answer if it was applied too long ago.
+type HashKnown struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"` // that answers
+	Round         uint64                 `protobuf:"varint,2,opt,name=round,proto3" json:"round,omitempty"`  // as asked, like the index
+	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	Hash          uint64                 `protobuf:"varint,4,opt,name=hash,proto3" json:"hash,omitempty"`     // of its state after that entry
+	Chosen        uint64                 `protobuf:"varint,5,opt,name=chosen,proto3" json:"chosen,omitempty"` // the index at which an operator chose its state; 0: none did
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HashKnown) Reset() {
+	*x = HashKnown{}
+	mi := &file_orrery_proto_msgTypes[110]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HashKnown) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HashKnown) ProtoMessage() {}
+
+func (x *HashKnown) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[110]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
+func (*HashKnown) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{110}
+}
+
+func (x *HashKnown) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *HashKnown) GetRound() uint64 {
+	if x != nil {
+		return x.Round
+	}
+	return 0
+}
+
+func (x *HashKnown) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *HashKnown) GetHash() uint64 {
+	if x != nil {
+		return x.Hash
+	}
+	return 0
+}
+
+func (x *HashKnown) GetChosen() uint64 {
+	if x != nil {
+		return x.Chosen
+	}
+	return 0
+}
+
 // WatchedTrigger is a trigger of a job on files or on a broker, with all that is needed to book its runs.
 type WatchedTrigger struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10558,7 +10704,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10570,7 +10716,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10583,7 +10729,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -10653,7 +10799,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10665,7 +10811,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10678,7 +10824,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -10707,7 +10853,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10719,7 +10865,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10732,7 +10878,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -10760,7 +10906,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10772,7 +10918,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10785,7 +10931,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -10815,7 +10961,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10827,7 +10973,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10840,7 +10986,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -10878,7 +11024,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10890,7 +11036,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10903,7 +11049,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -10970,7 +11116,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10982,7 +11128,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10995,7 +11141,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -11178,7 +11324,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11190,7 +11336,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11203,7 +11349,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Confinement) GetScope() string {
@@ -11240,7 +11386,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11252,7 +11398,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11265,7 +11411,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -11311,7 +11457,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11323,7 +11469,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11336,7 +11482,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -11387,7 +11533,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11399,7 +11545,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11412,7 +11558,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -11456,7 +11602,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11468,7 +11614,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11481,7 +11627,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -11518,7 +11664,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11530,7 +11676,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11543,7 +11689,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -11584,7 +11730,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11596,7 +11742,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11609,7 +11755,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -11636,7 +11782,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11648,7 +11794,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11661,7 +11807,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -11717,7 +11863,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11729,7 +11875,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11742,7 +11888,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -11826,7 +11972,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11838,7 +11984,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11851,7 +11997,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Request) GetRequestId() string {
@@ -12558,7 +12704,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12570,7 +12716,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12583,7 +12729,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -12612,7 +12758,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12624,7 +12770,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12637,7 +12783,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -12666,7 +12812,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12678,7 +12824,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12691,7 +12837,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -12727,7 +12873,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12739,7 +12885,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12752,7 +12898,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -12781,7 +12927,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12793,7 +12939,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12806,7 +12952,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -12847,7 +12993,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12859,7 +13005,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12872,7 +13018,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *JobRequest) GetName() string {
@@ -12903,7 +13049,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12915,7 +13061,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12928,7 +13074,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -12970,7 +13116,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12982,7 +13128,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12995,7 +13141,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RunRequest) GetName() string {
@@ -13028,7 +13174,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13040,7 +13186,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13053,7 +13199,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -13074,7 +13220,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13086,7 +13232,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13099,7 +13245,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -13138,7 +13284,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13150,7 +13296,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13163,7 +13309,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -13220,7 +13366,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13232,7 +13378,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13245,7 +13391,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -13282,7 +13428,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13294,7 +13440,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13307,7 +13453,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -13340,7 +13486,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13352,7 +13498,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13365,7 +13511,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -13386,7 +13532,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13398,7 +13544,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13411,7 +13557,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -13439,7 +13585,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13451,7 +13597,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13464,7 +13610,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -13498,7 +13644,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13510,7 +13656,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13523,7 +13669,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -13551,7 +13697,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13563,7 +13709,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13576,7 +13722,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -13619,7 +13765,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13631,7 +13777,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13644,7 +13790,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -13779,7 +13925,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13791,7 +13937,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13804,7 +13950,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -13839,7 +13985,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13851,7 +13997,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13864,7 +14010,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -13893,7 +14039,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13905,7 +14051,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13918,7 +14064,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -13967,7 +14113,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13979,7 +14125,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13992,7 +14138,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -14125,7 +14271,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14137,7 +14283,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14150,7 +14296,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -14188,7 +14334,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14200,7 +14346,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14213,7 +14359,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -14269,7 +14415,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14281,7 +14427,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14294,7 +14440,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *BookRequest) GetName() string {
@@ -14381,7 +14527,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14393,7 +14539,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14406,7 +14552,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *PingRequest) GetName() string {
@@ -14523,7 +14669,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14535,7 +14681,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14548,7 +14694,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -14612,7 +14758,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14624,7 +14770,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14637,7 +14783,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -14678,7 +14824,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14690,7 +14836,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14703,7 +14849,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -14772,7 +14918,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14784,7 +14930,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14797,7 +14943,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -14851,7 +14997,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14863,7 +15009,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14876,7 +15022,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -15096,7 +15242,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15108,7 +15254,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15121,7 +15267,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -15171,7 +15317,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15183,7 +15329,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15196,7 +15342,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -15236,7 +15382,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15248,7 +15394,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15261,7 +15407,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *Run) GetId() uint64 {
@@ -15336,7 +15482,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15348,7 +15494,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15361,7 +15507,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -15480,7 +15626,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15492,7 +15638,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15505,7 +15651,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -15539,7 +15685,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15551,7 +15697,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15564,7 +15710,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *SecretView) GetName() string {
@@ -15641,7 +15787,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15653,7 +15799,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15666,7 +15812,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -15744,7 +15890,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15756,7 +15902,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15769,7 +15915,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -15814,7 +15960,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15826,7 +15972,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15839,7 +15985,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -15890,7 +16036,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15902,7 +16048,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15915,7 +16061,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -15958,7 +16104,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15970,7 +16116,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15983,7 +16129,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -17044,7 +17190,18 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06scoped\x18\x0f \x01(\bR\x06scoped\"R\n" +
 	"\aWatches\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\x04R\x04hash\x123\n" +
-	"\awatches\x18\x02 \x03(\v2\x19.orrery.v1.WatchedTriggerR\awatches\"\xe5\x03\n" +
+	"\awatches\x18\x02 \x03(\v2\x19.orrery.v1.WatchedTriggerR\awatches\"a\n" +
+	"\aAskHash\x12\x16\n" +
+	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
+	"\x05round\x18\x02 \x01(\x04R\x05round\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\"{\n" +
+	"\tHashKnown\x12\x16\n" +
+	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
+	"\x05round\x18\x02 \x01(\x04R\x05round\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04hash\x18\x04 \x01(\x04R\x04hash\x12\x16\n" +
+	"\x06chosen\x18\x05 \x01(\x04R\x06chosen\"\xe5\x03\n" +
 	"\x0eWatchedTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12/\n" +
@@ -17573,7 +17730,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 199)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 201)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Param)(nil),                 // 1: orrery.v1.Param
@@ -17684,126 +17841,128 @@ var file_orrery_proto_goTypes = []any{
 	(*HeldAttempt)(nil),           // 106: orrery.v1.HeldAttempt
 	(*HeartbeatGranted)(nil),      // 107: orrery.v1.HeartbeatGranted
 	(*Watches)(nil),               // 108: orrery.v1.Watches
-	(*WatchedTrigger)(nil),        // 109: orrery.v1.WatchedTrigger
-	(*NotLeader)(nil),             // 110: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 111: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 112: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),         // 113: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),         // 114: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),            // 115: orrery.v1.RunAttempt
-	(*Confinement)(nil),           // 116: orrery.v1.Confinement
-	(*AttemptStarted)(nil),        // 117: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 118: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 119: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 120: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 121: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 122: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 123: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 124: orrery.v1.ClientReply
-	(*Request)(nil),               // 125: orrery.v1.Request
-	(*ListTokensRequest)(nil),     // 126: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),       // 127: orrery.v1.IdentifyRequest
-	(*WriteJobsRequest)(nil),      // 128: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 129: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 130: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 131: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 132: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 133: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 134: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 135: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 136: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 137: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 138: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 139: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 140: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 141: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 142: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 143: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 144: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 145: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 146: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 147: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 148: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 149: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 150: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),           // 151: orrery.v1.BookRequest
-	(*PingRequest)(nil),           // 152: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),   // 153: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),    // 154: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),      // 155: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 156: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 157: orrery.v1.Response
-	(*JobRuns)(nil),               // 158: orrery.v1.JobRuns
-	(*Streak)(nil),                // 159: orrery.v1.Streak
-	(*Run)(nil),                   // 160: orrery.v1.Run
-	(*Count)(nil),                 // 161: orrery.v1.Count
-	(*ReadyJob)(nil),              // 162: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 163: orrery.v1.SecretView
-	(*ResourceUse)(nil),           // 164: orrery.v1.ResourceUse
-	(*ResourceUser)(nil),          // 165: orrery.v1.ResourceUser
-	(*NamedView)(nil),             // 166: orrery.v1.NamedView
-	(*JobView)(nil),               // 167: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 168: orrery.v1.NotedAttempt
-	nil,                           // 169: orrery.v1.Job.TagsEntry
-	nil,                           // 170: orrery.v1.Job.MetadataEntry
-	nil,                           // 171: orrery.v1.Job.LabelsEntry
-	nil,                           // 172: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 173: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 174: orrery.v1.Job.ParamsEntry
-	nil,                           // 175: orrery.v1.Job.UsesEntry
-	nil,                           // 176: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 177: orrery.v1.Values.PlainEntry
-	nil,                           // 178: orrery.v1.Values.SealedEntry
-	nil,                           // 179: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 180: orrery.v1.Processor.ConfigEntry
-	nil,                           // 181: orrery.v1.Scope.MembersEntry
-	nil,                           // 182: orrery.v1.Pause.MembersEntry
-	nil,                           // 183: orrery.v1.Result.ResultsEntry
-	nil,                           // 184: orrery.v1.Repair.ResultsEntry
-	nil,                           // 185: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 186: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 187: orrery.v1.Parent.ResultsEntry
-	nil,                           // 188: orrery.v1.Notification.SecretsEntry
-	nil,                           // 189: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                           // 190: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                           // 191: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                           // 192: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                           // 193: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 194: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 195: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 196: orrery.v1.Confinement.MembersEntry
-	nil,                           // 197: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 198: orrery.v1.ListJobsRequest.LabelsEntry
+	(*AskHash)(nil),               // 109: orrery.v1.AskHash
+	(*HashKnown)(nil),             // 110: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),        // 111: orrery.v1.WatchedTrigger
+	(*NotLeader)(nil),             // 112: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 113: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 114: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),         // 115: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),         // 116: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),            // 117: orrery.v1.RunAttempt
+	(*Confinement)(nil),           // 118: orrery.v1.Confinement
+	(*AttemptStarted)(nil),        // 119: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 120: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 121: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 122: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 123: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 124: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 125: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 126: orrery.v1.ClientReply
+	(*Request)(nil),               // 127: orrery.v1.Request
+	(*ListTokensRequest)(nil),     // 128: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),       // 129: orrery.v1.IdentifyRequest
+	(*WriteJobsRequest)(nil),      // 130: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 131: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 132: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 133: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 134: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 135: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 136: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 137: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 138: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 139: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 140: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 141: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 142: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 143: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 144: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 145: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 146: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 147: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 148: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 149: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 150: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 151: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 152: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),           // 153: orrery.v1.BookRequest
+	(*PingRequest)(nil),           // 154: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),   // 155: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),    // 156: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),      // 157: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 158: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 159: orrery.v1.Response
+	(*JobRuns)(nil),               // 160: orrery.v1.JobRuns
+	(*Streak)(nil),                // 161: orrery.v1.Streak
+	(*Run)(nil),                   // 162: orrery.v1.Run
+	(*Count)(nil),                 // 163: orrery.v1.Count
+	(*ReadyJob)(nil),              // 164: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 165: orrery.v1.SecretView
+	(*ResourceUse)(nil),           // 166: orrery.v1.ResourceUse
+	(*ResourceUser)(nil),          // 167: orrery.v1.ResourceUser
+	(*NamedView)(nil),             // 168: orrery.v1.NamedView
+	(*JobView)(nil),               // 169: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 170: orrery.v1.NotedAttempt
+	nil,                           // 171: orrery.v1.Job.TagsEntry
+	nil,                           // 172: orrery.v1.Job.MetadataEntry
+	nil,                           // 173: orrery.v1.Job.LabelsEntry
+	nil,                           // 174: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 175: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 176: orrery.v1.Job.ParamsEntry
+	nil,                           // 177: orrery.v1.Job.UsesEntry
+	nil,                           // 178: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 179: orrery.v1.Values.PlainEntry
+	nil,                           // 180: orrery.v1.Values.SealedEntry
+	nil,                           // 181: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 182: orrery.v1.Processor.ConfigEntry
+	nil,                           // 183: orrery.v1.Scope.MembersEntry
+	nil,                           // 184: orrery.v1.Pause.MembersEntry
+	nil,                           // 185: orrery.v1.Result.ResultsEntry
+	nil,                           // 186: orrery.v1.Repair.ResultsEntry
+	nil,                           // 187: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 188: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 189: orrery.v1.Parent.ResultsEntry
+	nil,                           // 190: orrery.v1.Notification.SecretsEntry
+	nil,                           // 191: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                           // 192: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                           // 193: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                           // 194: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                           // 195: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 196: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 197: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 198: orrery.v1.Confinement.MembersEntry
+	nil,                           // 199: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 200: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	169, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	170, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	171, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	171, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	172, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	173, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	172, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	173, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	174, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	175, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	174, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	176, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	175, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	176, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	177, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	178, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	177, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	178, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	179, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	180, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	179, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	180, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	181, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	182, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	181, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	183, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	5,   // 24: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	182, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	184, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	17,  // 26: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	183, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	185, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 28: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	22,  // 29: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	23,  // 30: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -17863,13 +18022,13 @@ var file_orrery_proto_depIdxs = []int32{
 	3,   // 84: orrery.v1.Manual.values:type_name -> orrery.v1.Values
 	3,   // 85: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
 	37,  // 86: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	136, // 87: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	184, // 88: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	138, // 87: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	186, // 88: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
 	79,  // 89: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
 	78,  // 90: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	151, // 91: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	153, // 91: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
 	24,  // 92: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	152, // 93: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	154, // 93: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
 	24,  // 94: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
 	16,  // 95: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
 	47,  // 96: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
@@ -17901,7 +18060,7 @@ var file_orrery_proto_depIdxs = []int32{
 	76,  // 122: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
 	77,  // 123: orrery.v1.JobState.early:type_name -> orrery.v1.EarlyRuns
 	80,  // 124: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	136, // 125: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	138, // 125: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
 	82,  // 126: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
 	39,  // 127: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
 	23,  // 128: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
@@ -17911,9 +18070,9 @@ var file_orrery_proto_depIdxs = []int32{
 	3,   // 132: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
 	3,   // 133: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
 	23,  // 134: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	185, // 135: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	186, // 136: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	187, // 137: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	187, // 135: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	188, // 136: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	189, // 137: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
 	88,  // 138: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
 	18,  // 139: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
 	45,  // 140: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
@@ -17924,7 +18083,7 @@ var file_orrery_proto_depIdxs = []int32{
 	72,  // 145: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
 	9,   // 146: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
 	84,  // 147: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	188, // 148: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	190, // 148: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
 	79,  // 149: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
 	23,  // 150: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
 	23,  // 151: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
@@ -17937,113 +18096,113 @@ var file_orrery_proto_depIdxs = []int32{
 	23,  // 158: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
 	19,  // 159: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
 	106, // 160: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	189, // 161: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	190, // 162: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	191, // 161: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	192, // 162: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
 	19,  // 163: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	109, // 164: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	111, // 164: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
 	2,   // 165: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	191, // 166: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	192, // 167: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	116, // 168: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	193, // 166: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	194, // 167: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	118, // 168: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
 	19,  // 169: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	193, // 170: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	194, // 171: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	195, // 170: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	196, // 171: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
 	86,  // 172: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	195, // 173: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	197, // 173: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
 	3,   // 174: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	116, // 175: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	196, // 176: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	118, // 175: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	198, // 176: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
 	19,  // 177: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
 	19,  // 178: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
 	19,  // 179: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
 	19,  // 180: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
 	19,  // 181: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
 	18,  // 182: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	125, // 183: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	157, // 184: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	127, // 183: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	159, // 184: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
 	23,  // 185: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	130, // 186: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	131, // 187: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	132, // 188: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	133, // 189: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	139, // 190: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	140, // 191: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	132, // 186: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	133, // 187: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	134, // 188: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	135, // 189: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	141, // 190: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	142, // 191: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
 	59,  // 192: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	141, // 193: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	144, // 194: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	148, // 195: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	156, // 196: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	135, // 197: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	142, // 198: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	134, // 199: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	143, // 200: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	143, // 193: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	146, // 194: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	150, // 195: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	158, // 196: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	137, // 197: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	144, // 198: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	136, // 199: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	145, // 200: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
 	64,  // 201: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
 	65,  // 202: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	149, // 203: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	151, // 203: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
 	67,  // 204: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	155, // 205: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	144, // 206: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	145, // 207: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	146, // 208: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	147, // 209: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	128, // 210: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	129, // 211: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	157, // 205: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	146, // 206: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	147, // 207: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	148, // 208: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	149, // 209: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	130, // 210: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	131, // 211: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
 	26,  // 212: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	150, // 213: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	133, // 214: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	136, // 215: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	152, // 213: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	135, // 214: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	138, // 215: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
 	39,  // 216: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	137, // 217: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	138, // 218: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	151, // 219: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	139, // 217: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	140, // 218: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	153, // 219: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
 	44,  // 220: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	153, // 221: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	154, // 222: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	155, // 221: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	156, // 222: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
 	40,  // 223: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
 	66,  // 224: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	126, // 225: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	127, // 226: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	152, // 227: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	131, // 228: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	130, // 229: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	131, // 230: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	128, // 225: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	129, // 226: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	154, // 227: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	133, // 228: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	132, // 229: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	133, // 230: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
 	0,   // 231: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
 	28,  // 232: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
 	3,   // 233: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
 	3,   // 234: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	197, // 235: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	198, // 236: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	199, // 235: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	200, // 236: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
 	3,   // 237: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
 	72,  // 238: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	167, // 239: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	169, // 239: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
 	84,  // 240: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
 	15,  // 241: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
 	93,  // 242: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	163, // 243: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	165, // 243: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
 	99,  // 244: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	158, // 245: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	161, // 246: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	166, // 247: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	160, // 245: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	163, // 246: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	168, // 247: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
 	81,  // 248: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
 	79,  // 249: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
 	96,  // 250: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	164, // 251: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	166, // 251: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
 	4,   // 252: orrery.v1.Response.values:type_name -> orrery.v1.Value
 	95,  // 253: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
 	13,  // 254: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
 	62,  // 255: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	160, // 256: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	159, // 257: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	162, // 258: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	162, // 256: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	161, // 257: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	164, // 258: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
 	23,  // 259: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	165, // 260: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	165, // 261: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	167, // 260: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	167, // 261: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
 	97,  // 262: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
 	97,  // 263: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
 	74,  // 264: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
 	75,  // 265: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
 	74,  // 266: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	115, // 267: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	117, // 267: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
 	18,  // 268: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
 	10,  // 269: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
 	1,   // 270: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
@@ -18110,7 +18269,7 @@ func file_orrery_proto_init() {
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 	}
-	file_orrery_proto_msgTypes[125].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[127].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -18155,7 +18314,7 @@ func file_orrery_proto_init() {
 		(*Request_Ping)(nil),
 		(*Request_RerunEarly)(nil),
 	}
-	file_orrery_proto_msgTypes[152].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[154].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
@@ -18166,7 +18325,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   199,
+			NumMessages:   201,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

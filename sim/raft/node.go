@@ -54,6 +54,8 @@ type Node struct {
 	taking   *snapshot  // being taken from the Store, or nil
 	askedAt  uint64     // value of applied when Chance was last asked for an early snapshot
 	incoming *snapshot  // being received from a leader, or nil
+	adopting *snapshot  // being written by Rebuild, or nil
+	withheld bool       // no snapshots are sent
 
 	// Reused, because servers exchange heartbeats constantly.
 	scratch  message // what Receive decodes into
@@ -282,6 +284,9 @@ func (n *Node) reportLost() {
 
 // Applied implements [store.Log].
 func (n *Node) Applied(index uint64) {
+	if index > n.delivered && n.restoring != 0 {
+		return // from before a rebuild
+	}
 	if index > n.delivered {
 		panic(fmt.Sprintf("raft: %s has applied %d, but only %d was delivered", n.cfg.Self, index, n.delivered))
 	}

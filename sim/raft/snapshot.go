@@ -181,6 +181,9 @@ func (n *Node) beginCatchUp(p *peer) {
 func (n *Node) sendPiece(p *peer) {
 	s := p.sending
 	p.sentAt = n.host.Now()
+	if n.withheld {
+		return
+	}
 	size := uint64(len(s.data))
 	n.send(p, &message{
 		kind: piece, term: n.term, index: s.index, logTerm: s.term, offset: p.has, size: size,

@@ -295,7 +295,7 @@ func (n *Node) owns(key string) bool {
 	if rest, ok := strings.CutPrefix(key, snapPrefix); ok {
 		id, _, _ := strings.Cut(rest, "/")
 		number, valid := numberIn(id)
-		return valid && slices.ContainsFunc([]*snapshot{n.snap, n.taking, n.incoming}, func(s *snapshot) bool {
+		return valid && slices.ContainsFunc([]*snapshot{n.snap, n.taking, n.incoming, n.adopting}, func(s *snapshot) bool {
 			return s != nil && s.id == number
 		})
 	}

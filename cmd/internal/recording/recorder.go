@@ -87,6 +87,9 @@ func (r *Recorder) Actors(p actors.Ports) []actors.Named {
 	r.ports = p
 	all := p.Actors()
 	for i, plain := range all {
+		if plain.Name == actors.ComparerName {
+			continue // it decides by hashes, which masking changes; its orders are recorded like those of a port
+		}
 		index, ok := indexOf(plain.Name)
 		if !ok {
 			panic("recording: no number for actor " + plain.Name)

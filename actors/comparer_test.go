@@ -1,0 +1,239 @@
+package actors
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// votersLog is a log with voters, which counts the requests to transfer its leadership.
+type votersLog struct {
+	sinkLog
+	voters    []string
+	transfers int
+}
+
+func (l *votersLog) Servers() []string   { return l.voters }
+func (l *votersLog) TransferLeadership() { l.transfers++ }
+
+// comparing is the Comparer of m1, with its ports.
+type comparing struct {
+	*fakeEnv
+	log      *votersLog
+	own      HashRead // what the Store answers
+	diverged uint64
+	rebuilds []string
+}
+
+func (c *comparing) SetDiverged(index uint64) { c.diverged = index }
+func (c *comparing) Rebuild(from string)      { c.rebuilds = append(c.rebuilds, from) }
+
+func newComparing(voters string, diverged uint64) *comparing {
+	c := &comparing{
+		fakeEnv: newFakeEnv("m1"), log: &votersLog{voters: strings.Fields(voters)}, diverged: diverged,
+		own: HashRead{Index: 50, Term: 2, Hash: 'a', Known: true, Compares: true, Leader: "m2"},
+	}
+	c.actor = NewComparer(c.fakeEnv, c.log, c, diverged)
+	c.give(Start{})
+	return c
+}
+
+// ask begins the next round, and returns its questions.
+func (c *comparing) ask() (asked []sentMessage) {
+	c.pass(c.nextTimer().at - c.boot)
+	c.taken()
+	c.give(c.own)
+	return c.taken()
+}
+
+// round runs a round. There is a word for each other voter: its hash, a letter, followed by a digit if it
+// was chosen at that index; or - for no answer.
+func (c *comparing) round(answers string) (verdict Verdict) {
+	asked := c.ask()
+	for i, word := range strings.Fields(answers) {
+		q := asked[i].Msg.(*orrerypb.AskHash)
+		if known := (&orrerypb.HashKnown{Member: asked[i].To.Member, Round: q.Round, Index: q.Index, Hash: uint64(word[0])}); word != "-" {
+			if len(word) > 1 {
+				known.Chosen = uint64(word[1] - '0')
+			}
+			c.give(known)
+		}
+	}
+	if strings.Contains(answers, "-") {
+		c.pass(answerWithin)
+	}
+	for _, e := range c.takenEvents() {
+		if compared, ok := e.(Compared); ok {
+			verdict = compared.Verdict
+		}
+	}
+	return verdict
+}
+
+func TestVerdictsOfAComparison(t *testing.T) {
+	const two, three, five = "m1 m2", "m1 m2 m3", "m1 m2 m3 m4 m5"
+	for name, test := range map[string]struct {
+		voters, answers string // m1 has the state a, and m2 leads
+		want            Verdict
+		from            string
+	}{
+		"alone":                       {"m1", "", VerdictAgrees, ""},
+		"all agree":                   {three, "a a", VerdictAgrees, ""},
+		"another differs":             {three, "b a", VerdictAgrees, ""},
+		"one is down":                 {three, "- a", VerdictAgrees, ""},
+		"two are down":                {three, "- -", VerdictUnknown, ""},
+		"it differs":                  {three, "b b", VerdictDiverged, "m2"},
+		"it differs, one is down":     {three, "b -", VerdictSplit, ""},
+		"three states":                {three, "b c", VerdictSplit, ""},
+		"two servers":                 {two, "b", VerdictSplit, ""},
+		"two of five are no majority": {five, "b b - -", VerdictSplit, ""},
+		"the leader differs too":      {five, "c b b b", VerdictDiverged, ""},
+		"another was chosen":          {three, "b c1", VerdictDiverged, "m3"},
+		"the later choice counts":     {three, "b2 c1", VerdictDiverged, "m2"},
+		"it has the chosen state":     {five, "b c d a1", VerdictAgrees, ""},
+		"a non-voter differs":         {"m2 m3 m4", "b b -", VerdictDiverged, "m2"},
+		"a non-voter does not count":  {"m2 m3 m4", "a b -", VerdictSplit, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newComparing(test.voters, 0)
+			got := c.round(test.answers)
+			if got != test.want || strings.Join(c.rebuilds, " ") != test.from || (c.diverged == 50) != (got == VerdictDiverged) {
+				t.Errorf("verdict %d, diverged at %d, rebuilt from %v; want %d and %q", got, c.diverged, c.rebuilds, test.want, test.from)
+			}
+		})
+	}
+}
+
+func TestOlderServersAreNotAsked(t *testing.T) {
+	c := newComparing("m1 m2 m3", 0)
+	c.own.Compares = false
+	if asked := c.ask(); asked != nil {
+		t.Errorf("it sent %v", asked)
+	}
+}
+
+func TestAnswersOfEarlierRoundsDoNotCount(t *testing.T) {
+	c := newComparing("m1 m2 m3", 0)
+	old := c.ask()[0].Msg.(*orrerypb.AskHash)
+	c.pass(answerWithin)
+	c.ask()
+	for _, name := range []string{"m2", "m3"} {
+		c.give(&orrerypb.HashKnown{Member: name, Round: old.Round, Index: old.Index, Hash: 'b'})
+	}
+	if c.pass(answerWithin); c.diverged != 0 {
+		t.Error("it has diverged")
+	}
+}
+
+func TestOnlyAgreementPutsAStateBackInUse(t *testing.T) {
+	c := newComparing("m1 m2 m3", 60) // it has restarted
+	if asked := c.ask(); asked != nil {
+		t.Fatalf("it compares a state from before the difference: %v", asked)
+	}
+	c.own.Index = 60
+	for _, answers := range []string{"- -", "b -", "b c"} {
+		if c.round(answers); c.diverged != 60 {
+			t.Fatalf("in use after %q", answers)
+		}
+	}
+	if c.round("a -"); c.diverged != 0 || !slices.Contains(c.taken(), sentMessage{Address{Actor: StoreName}, SetDiverged{}}) {
+		t.Error("not in use")
+	}
+}
+
+func TestRebuildsArePacedAndRepeated(t *testing.T) {
+	c := newComparing("m1 m2 m3", 0)
+	c.round("b b")
+	if c.nextTimer() != nil {
+		t.Fatal("it compares during a rebuild")
+	}
+	c.give(Rebuilt{From: "m2", Err: "no answer"})
+	failed := c.boot
+	for range 100 {
+		if len(c.rebuilds) == 1 {
+			c.round("b b")
+		}
+	}
+	if len(c.rebuilds) != 2 || c.boot-failed != rebuildEvery {
+		t.Errorf("rebuilt from %v, after %v", c.rebuilds, c.boot-failed)
+	}
+}
+
+func TestAChoiceLastsFromASplitToAMajority(t *testing.T) {
+	c := newComparing("m1 m2 m3", 0)
+	offered := func() bool {
+		c.taken()
+		c.give(HashRead{Asked: &orrerypb.AskHash{Member: "m2"}, Known: true})
+		return c.taken()[0].Msg.(*orrerypb.HashKnown).GetChosen() != 0
+	}
+	c.round("a a")
+	c.give(ChooseState{})
+	if c.round("b c") != VerdictSplit || offered() {
+		t.Fatal("a choice without a split has an effect")
+	}
+	c.give(ChooseState{})
+	if c.round("b c") != VerdictAgrees || !offered() {
+		t.Fatal("the choice has no effect")
+	}
+	if c.round("a c"); offered() {
+		t.Error("the choice lasts")
+	}
+}
+
+func newDivergedStore(t *testing.T, voters string) (*fakeEnv, *votersLog) {
+	env, _, state := newTestStore(t)
+	log := &votersLog{voters: strings.Fields(voters)}
+	all := Ports{Server: true, Log: log, State: state, Diverged: 1}.Actors()
+	env.actor = all[slices.IndexFunc(all, func(a Named) bool { return a.Name == StoreName })].New(env)
+	env.give(Start{}, timeHeard(env))
+	return env, log
+}
+
+func TestADivergedStoreNeitherAnswersNorLeads(t *testing.T) {
+	env, log := newDivergedStore(t, "m1 m2 m3")
+	refused := func() bool {
+		env.taken()
+		env.give(Read{ReplyTo: GatewayName, Request: &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}}})
+		return env.taken()[0].Msg.(ReadDone).Response.GetAnswer().GetCode() == string(orrery.Unavailable)
+	}
+	env.give(store.LeadershipGained{Term: 2})
+	if sent := env.taken(); sent != nil || log.transfers != 1 || !refused() {
+		t.Fatalf("sent %v, %d transfers, refused: %v", sent, log.transfers, refused())
+	}
+	env.give(SetDiverged{}, store.LeadershipLost{Term: 2})
+	if sent := env.taken(); sent != nil || refused() {
+		t.Fatalf("back in use: sent %v, refused: %v", sent, refused())
+	}
+	env.give(store.LeadershipGained{Term: 3})
+	env.taken()
+	env.give(SetDiverged{true})
+	if sent := env.taken(); len(sent) != len(leaderActors) || sent[0].Msg != (LeadershipLost{3}) || log.transfers != 2 || !refused() {
+		t.Fatalf("as the leader: sent %v, %d transfers", sent, log.transfers)
+	}
+}
+
+func TestTheOnlyServerLeadsInTheTermThatItDeclined(t *testing.T) {
+	env, _ := newDivergedStore(t, "m1")
+	env.give(store.LeadershipGained{Term: 2}, SetDiverged{})
+	if sent := env.taken(); len(sent) == 0 || sent[0].Msg.(LeadershipGained).Term != 2 {
+		t.Errorf("sent %v", sent)
+	}
+}
+
+func TestAStoreThatIsBehindAnswersAtTheIndex(t *testing.T) {
+	env, _, state := newTestStore(t)
+	env.give(ReadHash{&orrerypb.AskHash{Member: "m2", Index: 2, Term: 1}}, committed(1, 1, nil, pauseCommand(false)))
+	if sent := env.taken(); sent != nil {
+		t.Fatalf("sent %v", sent)
+	}
+	env.give(committed(2, 1, nil, pauseCommand(true)))
+	want := state.Hash()
+	env.give(committed(3, 1, nil, pauseCommand(false)))
+	if sent := env.taken(); len(sent) != 1 || sent[0].Msg.(HashRead).Hash != want {
+		t.Errorf("sent %v, want the hash %x", sent, want)
+	}
+}
