@@ -118,6 +118,10 @@ type Log struct {
 	deleted     atomic.Bool // see CheckFiles
 	failedWrite atomic.Pointer[failedWrite]
 	mustCatchUp atomic.Bool // the value of behindKey
+	withheld    atomic.Bool // see WithholdState
+	rebuilding  atomic.Bool // no snapshots are taken
+
+	delivering sync.Mutex // held by raft's calls of the state machine, and by Rebuild in their place
 
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc

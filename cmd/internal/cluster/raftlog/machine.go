@@ -20,6 +20,8 @@ const void = "void"
 
 // ApplyBatch implements [raft.BatchingFSM].
 func (m machine) ApplyBatch(entries []*raft.Log) []any {
+	m.l.delivering.Lock()
+	defer m.l.delivering.Unlock()
 	answers := make([]any, len(entries))
 	for i, e := range entries {
 		if !m.l.deliverEntry(e) {
@@ -36,10 +38,19 @@ func (m machine) ApplyBatch(entries []*raft.Log) []any {
 func (m machine) Apply(e *raft.Log) any { return m.ApplyBatch([]*raft.Log{e})[0] }
 
 // Snapshot implements [raft.FSM].
-func (m machine) Snapshot() (raft.FSMSnapshot, error) { return m.l.takeSnapshot() }
+func (m machine) Snapshot() (raft.FSMSnapshot, error) {
+	m.l.delivering.Lock()
+	defer m.l.delivering.Unlock()
+	if m.l.rebuilding.Load() {
+		return nil, errRebuilding
+	}
+	return m.l.takeSnapshot()
+}
 
 // Restore implements [raft.FSM].
 func (m machine) Restore(from io.ReadCloser) error {
+	m.l.delivering.Lock()
+	defer m.l.delivering.Unlock()
 	select {
 	case <-m.l.ready:
 		v := snapshotReaderOf(from)

@@ -162,6 +162,9 @@ func (w *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 
 // InstallSnapshot implements [raft.Transport].
 func (w *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	if w.l.withheld.Load() {
+		return errWithheld
+	}
 	err := w.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
 	if err == nil && resp.Success {
 		w.l.entriesAcked(id)
