@@ -145,7 +145,7 @@ func memberNames(ctx context.Context, c *client.Client) ([]string, error) {
 }
 
 func raftCommand() *cobra.Command {
-	return group("raft", "Manage the raft servers", raftListCommand(), raftRemoveCommand(), raftTransferCommand())
+	return group("raft", "Manage the raft servers", raftListCommand(), raftRemoveCommand(), raftTransferCommand(), raftChooseCommand())
 }
 
 func raftListCommand() *cobra.Command {
@@ -179,6 +179,18 @@ func raftRemoveCommand() *cobra.Command {
 	})
 	cmd.Flags().StringVar(&id, "peer-id", "", "the server's ID, from raft list-peers")
 	return cmd
+}
+
+func raftChooseCommand() *cobra.Command {
+	return withClient(&cobra.Command{
+		Use:   "choose-state SERVER",
+		Short: "Rebuild the other servers from one, if their states differ",
+		Long: "If the states of the servers differ and none has a majority, orrery status asks you to choose one.\n" +
+			"The other servers are then rebuilt from it, and keep their old states in their data-dir.",
+		Args: checkArgs(cobra.ExactArgs(1)),
+	}, func(cmd *cobra.Command, c *client.Client, servers []string) error {
+		return printOnSuccess(cmd, c.ChooseState(cmd.Context(), servers[0]), "servers with another state are being rebuilt from "+servers[0])
+	})
 }
 
 func raftTransferCommand() *cobra.Command {

@@ -162,6 +162,21 @@ groups:
           summary: "{{ $value }} commands of {{ $labels.job }} hit a bug in this release and had no effect"
           description: "`orrery status` and the log show where; please report it. The alert resolves when the servers restart."
 
+      - alert: OrreryStateDiverged
+        expr: orrery_state_diverged == 1 or orrery_diverged_states_kept > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The state of server {{ $labels.instance }} diverged from that of the others
+          description: "It is rebuilt automatically; `orrery status` shows how far that is. Please report it. The alert resolves when you delete the old state from `diverged` in its data-dir."
+
+      - alert: OrreryStatesSplit
+        expr: max by (job) (orrery_state_split) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The servers of {{ $labels.job }} have different states, and none has a majority
+          description: "Which jobs run depends on which server leads. `orrery status` lists the states; choose one with `orrery raft choose-state SERVER`."
+
       - alert: OrreryJobsWithoutMetrics
         expr: max by (job) (orrery_jobs_without_metrics) > 0
         for: 1h

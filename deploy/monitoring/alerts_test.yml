@@ -277,6 +277,39 @@ tests:
       - {series: 'orrery_commands_panicked_total{job="orrery", instance="s1:8080"}', values: '0x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryBug", alertstate="firing"}', exp_samples: []}
+  # a state has diverged
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_state_diverged{job="orrery", instance="s1:8080"}', values: '0 0 1x20'}
+      - {series: 'orrery_diverged_states_kept{job="orrery", instance="s1:8080"}', values: '0x22'}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryStateDiverged", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryStateDiverged", alertstate="firing", severity="warning", job="orrery", instance="s1:8080"}', value: 1}]}
+  # it was rebuilt between two scrapes
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_state_diverged{job="orrery", instance="s1:8080"}', values: '0x22'}
+      - {series: 'orrery_diverged_states_kept{job="orrery", instance="s1:8080"}', values: '0 0 1x20'}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryStateDiverged", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryStateDiverged", alertstate="firing", severity="warning", job="orrery", instance="s1:8080"}', value: 1}]}
+  # the old state was deleted
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_state_diverged{job="orrery", instance="s1:8080"}', values: '0 1 0x20'}
+      - {series: 'orrery_diverged_states_kept{job="orrery", instance="s1:8080"}', values: '0 0 1 1 0x20'}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryStateDiverged", alertstate="firing"}', exp_samples: []}
+  # no state has a majority
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_state_split{job="orrery", instance="s1:8080"}', values: '0 0 1x20'}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryStatesSplit", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryStatesSplit", alertstate="firing", severity="critical", job="orrery"}', value: 1}]}
+  # a server was only slow to answer
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_state_split{job="orrery", instance="s1:8080"}', values: '0x9 1 0x9'}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryStatesSplit", alertstate="firing"}', exp_samples: []}
   # more jobs than the limit
   - interval: 1m
     input_series:

@@ -65,14 +65,20 @@ func (b backend) Ready() error {
 	switch s := b.Standing(); {
 	case s.Leader == "":
 		return orrery.Errorf(orrery.Unavailable, "no leader is known: %s", s.Waits)
+	case b.replica.hasDiverged():
+		return b.divergedError()
 	case !s.CaughtUp:
 		return orrery.Errorf(orrery.Unavailable, "%s has just started and is still catching up with the cluster", b.name)
 	}
 	return nil
 }
 
+func (b backend) divergedError() error {
+	return orrery.Errorf(orrery.Unavailable, "the state of %s has diverged from that of the other servers", b.name)
+}
+
 func (b backend) Standing() httpapi.Standing {
-	s := httpapi.Standing{CaughtUp: b.raft == nil || b.raft.CaughtUp(), ClockAhead: b.observer.ClockAhead()}
+	s := httpapi.Standing{CaughtUp: b.raft == nil || b.raft.CaughtUp() && !b.replica.hasDiverged(), ClockAhead: b.observer.ClockAhead(), Comparison: b.replica.report()}
 	if s.Leader, s.Since = b.leader.current(); s.Leader == "" {
 		s.Waits = b.noLeaderReason()
 	}
@@ -155,7 +161,17 @@ func (b backend) Backup(ctx context.Context, w io.Writer) error {
 	if b.raft == nil {
 		return errNoServer
 	}
+	if b.replica.hasDiverged() {
+		return b.divergedError()
+	}
 	return b.raft.Backup(ctx, w)
+}
+
+func (b backend) ChooseState() error {
+	if b.raft == nil {
+		return orrery.Invalidf("%s is not a server, and has no state", b.name)
+	}
+	return b.replica.choose()
 }
 
 func (b backend) Restore(ctx context.Context, r io.Reader, runMissed bool) error {

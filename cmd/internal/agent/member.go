@@ -64,13 +64,14 @@ type member struct {
 	dir       *disk.Dir
 	file      *memberFile
 	trust     *trust.Trust
-	state     *store.State        // servers only, as are raft and notifier
+	state     *store.State        // servers only, as are raft, replica and notifier
 	recording *recording.Ring     // nil: recording is off
 	recorder  *recording.Recorder // likewise
 	host      *host.Host
 	gossip    *gossip.Gossip
 	transport *transport.Transport
 	raft      *raftlog.Log
+	replica   *replica
 	notifier  *notify.Sender
 	telemetry *telemetry.Telemetry
 	executor  *executor.Client
@@ -254,7 +255,7 @@ func (m *member) transportConfig(listener net.Listener) transport.Config {
 		Self: m.name, Incarnation: m.incarnation,
 		Network: m.opts.Network, Trust: m.trust, Listener: listener,
 		Address: m.address, AwaitName: m.gossip.AwaitName, Cluster: func() string { return m.file.get().Cluster }, Unknown: m.gossip.Introduce, Deliver: m.receive,
-		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { m.api.Members().ServeHTTP(w, r) }),
+		HTTP: http.HandlerFunc(m.serveMember),
 		Log:  m.logger("transport"),
 	}
 }
@@ -291,6 +292,7 @@ func (m *member) openServer(context.Context) (err error) {
 		return err
 	}
 	m.onClose(m.raft.Close)
+	m.openReplica()
 	hooks, err := m.cfg.Hooks()
 	if err != nil {
 		return err
@@ -405,6 +407,7 @@ func (m *member) ports() actors.Ports {
 	if m.cfg.Server {
 		p.Executor.ApplyVersion = m.state.Offers()
 		p.Log, p.State, p.Notify = m.raft, m.state, m.notifier
+		p.Replica, p.Diverged = m.replica, m.replica.diverged.Load()
 	}
 	return p
 }
@@ -487,6 +490,9 @@ func (m *member) emit(actor string, event any) {
 	if e, ok := event.(actors.ScopesChanged); ok { // so rare that it may wait for the disk
 		m.api.SetScoped(e.Scoped)
 		m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) { s.Scoped = e.Scoped })
+	}
+	if actor == actors.ComparerName {
+		m.replica.observe(event)
 	}
 	m.observer.Emit(actor, event)
 	if e, ok := event.(*orrerypb.Event); ok {

@@ -31,6 +31,8 @@ type memberState struct {
 	Left    time.Time `json:"left,omitzero"`    // when it left; it stays out until an operator makes it join
 	Scoped  bool      `json:"scoped,omitzero"`  // the cluster has scopes, so the API needs a token even without a leader
 
+	Diverged uint64 `json:"diverged,omitzero"` // the log index at which its state was found to differ; 0: it does not
+
 	FirstRelease bool `json:"first_release,omitzero"` // upgraded from that release, and may be downgraded again
 }
 

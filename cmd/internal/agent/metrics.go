@@ -28,6 +28,7 @@ func (m *member) measure() {
 	metrics.Gauge("orrery_voting", "1 while this server counts for the majority.", func() float64 { return observe.Flag(m.raft.Votes()) })
 	metrics.Collect(m.measureState)
 	metrics.Collect(m.measureRaft)
+	metrics.Collect(m.replica.measure)
 	metrics.Collect(func(set observe.Set) { m.api.Measure(set) })
 }
 

@@ -73,6 +73,20 @@ type Health struct {
 	Reason string `json:"reason,omitempty"`
 
 	ClockAhead Duration `json:"clock_ahead,omitempty" doc:"how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance"`
+
+	Comparison *Comparison `json:"comparison,omitempty" doc:"what this server has found by comparing its state with the others; absent if nothing needs attention"`
+}
+
+// Comparison is what a server has found by comparing its state with the others.
+type Comparison struct {
+	Diverged     uint64 `json:"diverged,omitempty" doc:"log index at which its state was found to differ; present while the state is not used"`
+	RebuildError string `json:"rebuild_error,omitempty" doc:"why the latest rebuild failed"`
+	Jobs         int    `json:"jobs" doc:"number of jobs in its state"`
+
+	States [][]string `json:"states,omitempty" doc:"the servers, grouped by state; present while none has a majority"`
+	Silent []string   `json:"silent,omitempty" doc:"with states: the servers that did not answer"`
+
+	Kept []string `json:"kept,omitempty" doc:"files in its data-dir with states that were replaced, oldest first"`
 }
 
 // Paused says whether the scheduler is paused.

@@ -288,6 +288,12 @@ func (c *Client) TransferLeader(ctx context.Context) error {
 	return err
 }
 
+// ChooseState makes the other servers rebuild their states from that of a server.
+func (c *Client) ChooseState(ctx context.Context, server string) error {
+	_, err := c.roundTrip(ctx, public.Request{Method: http.MethodPost, Path: "/v1/members/" + url.PathEscape(server) + "/choose-state", Once: true}, nil)
+	return err
+}
+
 // Snapshot writes a snapshot of the cluster's current state.
 func (c *Client) Snapshot(ctx context.Context, to io.Writer) error {
 	return c.download(ctx, "/v1/snapshot", nil, to)

@@ -78,6 +78,7 @@ func TestCallsAreRequests(t *testing.T) {
 		"GET /v1/raft/peers":                          func(ctx context.Context, c *Client) { c.Peers(ctx) },
 		"DELETE /v1/raft/peers/m%201":                 func(ctx context.Context, c *Client) { c.RemovePeer(ctx, "m 1") },
 		"POST /v1/raft/transfer-leader":               func(ctx context.Context, c *Client) { c.TransferLeader(ctx) },
+		"POST /v1/members/m%201/choose-state":         func(ctx context.Context, c *Client) { c.ChooseState(ctx, "m 1") },
 		"GET /v1/snapshot":                            func(ctx context.Context, c *Client) { c.Snapshot(ctx, io.Discard) },
 		"POST /v1/snapshot state":                     func(ctx context.Context, c *Client) { c.RestoreSnapshot(ctx, strings.NewReader("state"), false) },
 		"POST /v1/snapshot?run_missed=true state":     func(ctx context.Context, c *Client) { c.RestoreSnapshot(ctx, strings.NewReader("state"), true) },

@@ -300,9 +300,10 @@ func Server(h http.Handler) *http.Server {
 
 // health returns the response to a health check and its status.
 func (a *API) health() (api.Health, int) {
-	h := api.Health{Status: "healthy", Leader: a.isLeader()}
+	standing := a.backend.Standing()
+	h := api.Health{Status: "healthy", Leader: a.isLeader(), Comparison: standing.Comparison}
 	err := a.backend.Ready()
-	if why := a.backend.Standing().Unwritable; why != "" {
+	if why := standing.Unwritable; why != "" {
 		err = errors.New(a.self + markUnwritable + why)
 	}
 	if err != nil {
@@ -381,6 +382,10 @@ type Backend interface {
 	Lags() map[string]uint64
 	TransferLeadership(context.Context) error
 
+	// ChooseState makes the other servers rebuild their states from this one's. The error is Conflict unless
+	// the states differ and none has a majority.
+	ChooseState() error
+
 	// Backup is only called on servers, Restore and PlanRestore only on the leader. Restore skips the work that
 	// was missed since the snapshot, unless runMissed is set. PlanRestore changes nothing.
 	Backup(context.Context, io.Writer) error
@@ -400,8 +405,12 @@ type Standing struct {
 	Since  time.Time // when the member learned of Leader; without a leader, when it lost the last one or started
 
 	// CaughtUp reports that the state has reached everything committed before this agent started. Until
-	// then its answers may be outdated. It is always true on members without a state, which ask others.
+	// then its answers may be outdated. It is false while the state has diverged, and always true on members
+	// without a state, which ask others.
 	CaughtUp bool
+
+	// Comparison is what a server has found by comparing its state. nil: nothing needs attention.
+	Comparison *api.Comparison
 
 	// Waits describes in one sentence what the member is waiting for while it knows no leader: the servers
 	// that are present, missing and unreachable. "": it knows a leader.

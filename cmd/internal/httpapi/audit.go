@@ -23,7 +23,7 @@ import (
 // they proceed even if they cannot be recorded within auditTimeout.
 var withoutLeader = map[string]bool{
 	store.ActionLeave: true, store.ActionJoin: true, store.ActionDrainMember: true, store.ActionUndrainMember: true,
-	store.ActionRemoveMember: true, store.ActionTakeSnapshot: true, store.ActionSaveRecording: true,
+	store.ActionRemoveMember: true, store.ActionTakeSnapshot: true, store.ActionSaveRecording: true, store.ActionChooseState: true,
 }
 
 const auditTimeout = 2 * time.Second

@@ -49,6 +49,7 @@ func (m *failingBackend) Drain(context.Context, bool) error        { return m.ne
 func (m *failingBackend) Remove(context.Context, string) error     { return m.next() }
 func (m *failingBackend) RemovePeer(context.Context, string) error { return m.next() }
 func (m *failingBackend) TransferLeadership(context.Context) error { return m.next() }
+func (m *failingBackend) ChooseState() error                       { return m.next() }
 func (m *failingBackend) Peers() ([]api.Peer, error)               { return []api.Peer{}, m.next() }
 func (m *failingBackend) Recording() (api.Recording, error)        { return api.Recording{Limit: 1}, m.next() }
 

@@ -229,7 +229,7 @@ var cells = map[string]cell{
 	"metrics": {}, "variables": {}, "profile": {}, "agent": {}, "members": {}, "status": {}, "overview": {}, "leader": {}, "isLeader": {}, "peers": {},
 	"leave": {}, "join": {}, "transferLeadership": {}, "getConfig": {}, "putConfig": {body: "{}"}, "snapshot": {}, "restoreSnapshot": {}, "planRestore": {},
 	"removeMember": {path: "/v1/members/gone"}, "removePeer": {path: "/v1/raft/peers/gone"},
-	"drainMember": {path: "/v1/members/a/drain"}, "undrainMember": {path: "/v1/members/a/drain"},
+	"drainMember": {path: "/v1/members/a/drain"}, "undrainMember": {path: "/v1/members/a/drain"}, "chooseState": {path: "/v1/members/a/choose-state"},
 	"recording": {path: "/v1/members/a/recording"}, "saveRecording": {path: "/v1/members/a/recording/file"},
 	"getPause": {}, "pause": {undo: "/v1/unpause"}, "unpause": {}, "getSchedule": {}, "pauseSchedule": {undo: "/v1/schedule/resume"}, "resumeSchedule": {},
 	"audit": {}, "events": {}, "heldBySchedule": {}, "stats": {}, "busy": {}, "listJobs": {path: "/v1/jobs?fields=name,command,recent,dependent_jobs"}, "listExecutions": {},

@@ -154,6 +154,7 @@ func (a *API) addMembers(c *call, s *api.Status, tooOld []string) {
 	}
 	checkClocks(s, members, silent, health)
 	checkLags(s, servers, lags)
+	checkStates(s, members, health)
 	checkQuorum(s, servers, full, out)
 }
 

@@ -360,6 +360,7 @@ func (m *member) RemovePeer(_ context.Context, id string) error {
 	return nil
 }
 func (m *member) TransferLeadership(context.Context) error { m.called("transfer"); return nil }
+func (m *member) ChooseState() error                       { m.called("choose"); return nil }
 func (m *member) Recording() (api.Recording, error) {
 	return api.Recording{Member: m.name, Bytes: 9, Limit: 64}, nil
 }

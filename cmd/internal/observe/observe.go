@@ -98,7 +98,7 @@ func (o *Observer) Emit(actor string, event any) {
 			o.log.Info("state restored from a snapshot", "index", e.Index)
 			o.Stream.reset()
 		}
-	case actors.Probe, orrery.Probe:
+	case actors.Probe, orrery.Probe, actors.Compared, actors.Rebuilt: // the agent reports the last two
 	case actors.ClockCompared:
 		o.clockCompared(e.Ahead)
 	case actors.MemberReported:

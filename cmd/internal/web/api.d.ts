@@ -263,6 +263,21 @@ export interface ClusterConfig {
   notify_when?: ("failure" | "recovery" | "missed" | "slow" | "late")[];
 }
 
+export interface Comparison {
+  /** log index at which its state was found to differ; present while the state is not used */
+  diverged?: number;
+  /** why the latest rebuild failed */
+  rebuild_error?: string;
+  /** number of jobs in its state */
+  jobs: number;
+  /** the servers, grouped by state; present while none has a majority */
+  states?: Array<Array<string>>;
+  /** with states: the servers that did not answer */
+  silent?: Array<string>;
+  /** files in its data-dir with states that were replaced, oldest first */
+  kept?: Array<string>;
+}
+
 export interface Crowd {
   /** absent if the schedule is never due */
   at?: string;
@@ -529,6 +544,8 @@ export interface Health {
   reason?: string;
   /** how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance */
   clock_ahead?: string;
+  /** what this server has found by comparing its state with the others; absent if nothing needs attention */
+  comparison?: Comparison | null;
 }
 
 export interface Held {

@@ -1,0 +1,195 @@
+package agent_test
+
+import (
+	"bytes"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
+	"github.com/orrery-scheduler/orrery/cmd/internal/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// beginSkipping starts a server that does not apply the writing of a job named after it; see actors.KnobSkipWrite.
+func beginSkipping(t *testing.T, cfg config.Config) *running {
+	o := newObserver()
+	o.knobs = []string{actors.KnobSkipWrite}
+	r := begin(t, agent.Options{Config: cfg, Simulation: o})
+	r.opens()
+	return r
+}
+
+// skippingTrio starts three such servers, and waits until they have compared their states.
+func skippingTrio(t *testing.T) (cfgs [4]config.Config, servers []*running) {
+	cfgs = trio(t)
+	for _, cfg := range cfgs[:3] {
+		servers = append(servers, beginSkipping(t, cfg))
+	}
+	for _, s := range servers {
+		s.until("a comparison", func() bool { return s.metric("orrery_state_compared_timestamp_seconds") > 0 })
+	}
+	return cfgs, servers
+}
+
+func (r *running) statusSays(text string) {
+	r.t.Helper()
+	r.until("a status with "+text, func() bool { _, status := r.ask("GET", "/v1/status", nil); return strings.Contains(status, text) })
+}
+
+func (r *running) putManual(job string) {
+	r.t.Helper()
+	r.until("the writing of "+job, func() bool {
+		r.ask("PUT", "/v1/jobs/"+job, shell(job, "@manually", "true")) // a leader that skips it gives a wrong answer
+		return r.has(job)
+	})
+}
+
+func (r *running) has(job string) bool {
+	code, _ := r.ask("GET", "/v1/jobs/"+job, nil)
+	return code == http.StatusOK
+}
+
+// keptState returns the only old state of a server.
+func keptState(t *testing.T, cfg config.Config) (path string, jobs int) {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(cfg.DataDir, "diverged", "*"))
+	if len(files) != 1 {
+		t.Fatalf("kept: %v", files)
+	}
+	f, err := os.Open(files[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	state, err := store.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer state.Close()
+	if err := state.Restore(f); err != nil {
+		t.Fatal(err)
+	}
+	return files[0], state.JobCount()
+}
+
+// A file in place of the folder for old states holds up the rebuild, so that the test sees the time before it.
+func TestADivergedServerIsNamedAndRebuilt(t *testing.T) {
+	longtest.Only(t)
+	cfgs, servers := skippingTrio(t)
+	bad := 0
+	servers[0].until("the leader", func() bool {
+		bad = (bad + 1) % 3
+		code, _ := servers[bad].ask("GET", "/v1/isleader", nil)
+		return code == http.StatusOK
+	})
+	name, good, obstacle := cfgs[bad].NodeName, servers[(bad+1)%3], filepath.Join(cfgs[bad].DataDir, "diverged")
+	job := "skipped-by-" + name
+	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	good.putManual(job)
+	good.statusSays("the state of server " + name + " has diverged")
+	good.statusSays("cannot be rebuilt yet: keep the old state")
+
+	isOutOfUse := func(r *running) {
+		t.Helper()
+		if ready, why := r.isReady(); ready || r.metric("orrery_state_diverged") != 1 {
+			t.Errorf("ready: %v, %s; orrery_state_diverged %v", ready, why, r.metric("orrery_state_diverged"))
+		}
+		r.must("GET", "/v1/jobs/"+job, nil) // only the others have it
+	}
+	isOutOfUse(servers[bad])
+	servers[bad].stopCleanly()
+	servers[bad] = beginSkipping(t, cfgs[bad])
+	isOutOfUse(servers[bad])
+
+	if err := os.Remove(obstacle); err != nil {
+		t.Fatal(err)
+	}
+	good.statusSays("the state of server " + name + " had diverged and was rebuilt")
+	servers[bad].becomesReady()
+	servers[bad].must("GET", "/v1/jobs/"+job, nil)
+	path, jobs := keptState(t, cfgs[bad])
+	if kept := servers[bad].metric("orrery_diverged_states_kept"); jobs != 0 || kept != 1 {
+		t.Errorf("the old state has %d jobs; orrery_diverged_states_kept %v", jobs, kept)
+	}
+
+	servers[bad].stopCleanly()
+	again := beginSkipping(t, cfgs[bad])
+	again.until("a comparison", func() bool { return again.metric("orrery_state_compared_timestamp_seconds") > 0 })
+	if again.must("GET", "/v1/jobs/"+job, nil); strings.Contains(again.log.String(), "has diverged") {
+		t.Error("the new state did not survive a restart")
+	}
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	good.statusSays(`"well":true`)
+}
+
+func TestTheOperatorChoosesAmongThreeStates(t *testing.T) {
+	longtest.Only(t)
+	cfgs, servers := skippingTrio(t)
+	m1, m2, m3 := servers[0], servers[1], servers[2]
+	if code, text := m1.ask("POST", "/v1/members/m2/choose-state", nil); code != http.StatusConflict {
+		t.Errorf("a choice among equal states: %d %s", code, text)
+	}
+	for _, cfg := range cfgs[:3] { // a server that is outvoted before all differ must not be rebuilt
+		if err := os.WriteFile(filepath.Join(cfg.DataDir, "diverged"), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m2.putManual("skipped-by-m1")
+	m2.putManual("skipped-by-m3")
+	m1.statusSays("3 different states, and none has a majority: m1 (jobs: 1), m2 (jobs: 2), m3 (jobs: 1); compare")
+	m2.until("the metric", func() bool { return m2.metric("orrery_state_split") == 1 })
+	for _, cfg := range cfgs[:3] {
+		if err := os.Remove(filepath.Join(cfg.DataDir, "diverged")); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if err := m1.operator().ChooseState(t.Context(), "m2"); err != nil {
+		t.Fatal(err)
+	}
+	for i, s := range map[int]*running{0: m1, 2: m3} {
+		m2.statusSays("the state of server " + cfgs[i].NodeName + " had diverged and was rebuilt")
+		s.must("GET", "/v1/jobs/skipped-by-"+cfgs[i].NodeName, nil)
+		if _, jobs := keptState(t, cfgs[i]); jobs != 1 {
+			t.Errorf("the old state of %s has %d jobs", cfgs[i].NodeName, jobs)
+		}
+	}
+	m2.until("the end of the split", func() bool { return m2.metric("orrery_state_split") == 0 })
+	if audit := m2.must("GET", "/v1/audit", nil); !strings.Contains(audit, store.ActionChooseState) {
+		t.Errorf("audit log: %s", audit)
+	}
+}
+
+func TestARestoreRaisesNoFalseAlarm(t *testing.T) {
+	longtest.Only(t)
+	_, servers := skippingTrio(t)
+	var backup bytes.Buffer
+	servers[0].putManual("before")
+	if err := servers[0].operator().Snapshot(t.Context(), &backup); err != nil {
+		t.Fatal(err)
+	}
+	servers[0].putManual("after")
+	servers[0].until("the restore", func() bool {
+		return servers[0].operator().RestoreSnapshot(t.Context(), bytes.NewReader(backup.Bytes()), false) == nil
+	})
+	for _, s := range servers {
+		s.until("the restored state", func() bool { return s.has("before") && !s.has("after") })
+	}
+	restored := float64(time.Now().Unix())
+	for _, s := range servers {
+		s.until("a comparison", func() bool { return s.metric("orrery_state_compared_timestamp_seconds") > restored })
+		if log := s.log.String(); strings.Contains(log, "has diverged") || strings.Contains(log, "none has a majority") {
+			t.Error("a false alarm")
+		}
+	}
+}
