@@ -162,7 +162,7 @@ func (d *Dispatcher) adoptTime(h *orrerypb.Heartbeat) {
 // clocks, the last stamp in the log decides: a clock behind it is wrong, and the only one shortly
 // after it is right. Otherwise the longer uptime decides.
 func (d *Dispatcher) findTime() {
-	if !d.heardMajority() {
+	if d.raiseEmptyState() || !d.heardMajority() {
 		return
 	}
 	all := slices.DeleteFunc(d.clocks(), func(r reading) bool { return r.unsynced(d.lastAt, d.config.MaxClockSkew) })

@@ -1,29 +1,74 @@
 package actors
 
-import "github.com/orrery-scheduler/orrery/proto/orrerypb"
+import (
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
 
-// firstVersion is the version of Apply that every server offers, and that needs no raise.
-const firstVersion = 1
+const (
+	// firstVersion is the version of Apply of an empty state. It needs no raise.
+	firstVersion = 1
+
+	// foundersWaitBeats is for how many heartbeats the leader of a new cluster waits for the offers of
+	// all servers. They have just bootstrapped it together, so only one that has failed since is late.
+	foundersWaitBeats = 3
+)
 
 // raiseVersion raises the version of Apply to the newest one that all voting servers offer. A
 // server that is down or was never seen blocks the raise, as it would have to stop when it
 // returns. A raised state is never lowered, and raising to the current version has no effect.
 func (d *Dispatcher) raiseVersion() {
-	least := uint32(0)
-	for _, name := range d.log.Servers() {
-		m := d.members[name]
-		if m == nil || !m.confirmed {
-			return
+	if least, all := d.leastOffer(); all {
+		d.proposeRaise(least)
+	}
+}
+
+// raiseEmptyState raises the version before anything else happens in a new cluster, and reports
+// whether that is still to come. Until then the leader must not find the time: without it, no
+// request is accepted and nothing fires, under this leader or the next.
+//
+// If a server does not report its offer in time, the cluster begins at the oldest released version.
+func (d *Dispatcher) raiseEmptyState() (pending bool) {
+	if d.version != firstVersion || !d.lastAt.IsZero() {
+		return false
+	}
+	least, all := d.leastOffer()
+	if !all {
+		if d.env.Boot()-d.ledAt < foundersWaitBeats*d.config.HeartbeatEvery {
+			return true
 		}
-		if least == 0 || m.applyVersion < least {
-			least = m.applyVersion
+		least = min(least, store.FormerVersions[0])
+	}
+	d.proposeRaise(least)
+	return least > firstVersion
+}
+
+// leastOffer returns the lowest version that a voting server is known to offer, and whether all are known.
+func (d *Dispatcher) leastOffer() (least uint32, all bool) {
+	servers := d.log.Servers()
+	least, all = store.Version, len(servers) > 0
+	for _, name := range servers {
+		if m := d.members[name]; m != nil && m.confirmed {
+			least = min(least, m.applyVersion)
+		} else {
+			all = false
 		}
 	}
-	if least <= max(d.raised, firstVersion) {
+	return least, all
+}
+
+// proposeRaise proposes a version, once. The command has no stamp if the time is not known yet.
+func (d *Dispatcher) proposeRaise(version uint32) {
+	if version <= max(d.raised, firstVersion) {
 		return
 	}
-	d.raised = least
-	d.propose(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: least}}}, raiseProposed{})
+	d.raised = version
+	raise := &orrerypb.RaiseVersion{Version: version, Offered: store.Version}
+	command := &orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: raise}}
+	if d.clock.Known() {
+		d.stamp(command)
+	}
+	d.submit(Propose{Command: command}, raiseProposed{})
 }
 
 type raiseProposed struct{}
@@ -31,5 +76,7 @@ type raiseProposed struct{}
 func (raiseProposed) settle(d *Dispatcher, p Proposed) {
 	if !tookEffect(p) {
 		d.raised = 0
+		return
 	}
+	d.advance()
 }

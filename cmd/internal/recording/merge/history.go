@@ -178,7 +178,7 @@ func (r *Run) stamp(commits []promise.Commit) {
 			late = 0
 		}
 		for _, command := range c.Entry.GetCommands() {
-			if stamped := r.since(time.Unix(0, command.GetAtNs())); c.At-stamped > late {
+			if stamped := r.since(time.Unix(0, command.GetAtNs())); command.GetAtNs() != 0 && c.At-stamped > late { // the first raise has no stamp
 				c.At = stamped
 			}
 		}

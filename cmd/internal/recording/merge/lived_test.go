@@ -86,7 +86,7 @@ const later = `
 members 3 servers, 1 agent
 seeds 1..50
 lasts 3m10s
-starts 2026-01-05T00:01:25.724Z
+starts 2026-01-05T00:01:25.739Z
 
 tag m4 disk=fast
 slots m4 2
@@ -122,7 +122,7 @@ func TestTheScenarioOfARecording(t *testing.T) {
 	for _, v := range r.Judge().Verdicts { // on the available data
 		want := uncheckable[v.Promise]
 		if uncheckable[v.Promise] == "" {
-			want = "the log before 00:01:40.724"
+			want = "the log before 00:01:40.739"
 		}
 		if !slices.Equal(v.Notes, []string{want}) {
 			t.Errorf("%s has the notes %q, want %s", v.Promise, v.Notes, want)
