@@ -290,6 +290,7 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	former := c.meta.Version
 	c.meta.Version = command.Version
 	c.emit(&orrerypb.Event{Kind: EventVersionRaised, Version: uint64(command.Version)})
+	c.raiseLegacy(former)
 	if former < versionPauseWrites && c.raisedTo(versionPauseWrites) {
 		c.migratePause()
 	}

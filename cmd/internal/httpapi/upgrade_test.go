@@ -1,0 +1,173 @@
+package httpapi_test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// putAsOlder writes a job as a member of 48d6b2b does.
+func (w *world) putAsOlder(j orrery.Job) {
+	w.t.Helper()
+	if j.Executor == "" {
+		j.Executor, j.ExecutorConfig = "shell", map[string]string{"command": "true"}
+	}
+	put := &orrerypb.PutJobRequest{Job: wire.FromJob(j)}
+	response, err := w.a.Ask(w.t.Context(), &orrerypb.Request{Author: &orrerypb.Author{Who: "old", Admin: true}, Body: &orrerypb.Request_PutJob{PutJob: put}})
+	if err != nil || response.GetAnswer().GetCode() != "" {
+		w.t.Fatal(response, err)
+	}
+}
+
+// attemptOf runs a job whose command is hang, and returns what its supervisor gets.
+func (w *world) attemptOf(name string) (run *orrerypb.RunAttempt) {
+	w.t.Helper()
+	w.a.ask("POST", "/v1/jobs/"+name, "").want(200, "")
+	eventually(w.t, name+" runs", func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		for fence, r := range w.running {
+			run = r
+			delete(w.running, fence)
+		}
+		return run != nil
+	})
+	return run
+}
+
+func (w *world) planOf(job string, headers ...string) api.Change {
+	w.t.Helper()
+	return as[api.Plan](w.b.ask("POST", "/v1/jobs:plan", "["+job+"]", headers...).want(200, "")).Changes[0]
+}
+
+func (w *world) awaitWarning(part string, headers ...string) (all string) {
+	w.t.Helper()
+	eventually(w.t, "the status warns: "+part, func() bool {
+		all = strings.Join(as[api.Status](w.b.ask("GET", "/v1/status", "", headers...)).Warnings, "\n")
+		return strings.Contains(all, part)
+	})
+	return all
+}
+
+func TestAnOlderJobRunsAsItDidUntilItIsWrittenAgain(t *testing.T) {
+	w := newWorld(t)
+	const file = `{"name":"a","schedule":"0 3 * * *","executor":"shell","executor_config":{"command":"hang","env":"A=\"x\""}}`
+	w.putAsOlder(orrery.Job{Name: "a", Schedule: "0 3 * * *", Executor: "shell", ExecutorConfig: map[string]string{"command": "hang", "env": `A="x"`}})
+	keepsQuotes := func(after, name string) {
+		t.Helper()
+		if run := w.attemptOf(name); run.ExecutorConfig["env"] != `[{"A":"\"x\""}]` || !run.Legacy {
+			t.Fatalf("after %s: %v", after, run)
+		}
+	}
+	keepsQuotes("the upgrade", "a")
+	w.a.ask("POST", "/v1/jobs:apply", "["+file+"]").want(200, `"action":"none"`)
+	keepsQuotes("its file was applied", "a")
+	w.a.ask("POST", "/v1/jobs/a/toggle", "").want(200, `"legacy":true`)
+	w.a.ask("POST", "/v1/jobs/a/toggle", "").want(200, `"env":"A=\"x\""`)
+	w.a.ask("POST", "/v1/jobs:move", `{"jobs":["a"],"by_minutes":5}`).want(200, "")
+	keepsQuotes("it was toggled and moved", "a")
+
+	copied := as[api.Job](w.a.ask("GET", "/v1/jobs/a", ""))
+	copied.Name = "copy"
+	exported, _ := json.Marshal(copied.Definition())
+	w.a.ask("POST", "/v1/jobs:apply", "["+string(exported)+"]").want(200, `"action":"create"`)
+	keepsQuotes("an export", "copy")
+
+	const caution = "executor_config.env: changes its meaning"
+	if got := w.planOf(file).Cautions; len(got) != 1 || !strings.Contains(got[0], caution) {
+		t.Errorf("cautions: %q", got)
+	}
+	if got := w.a.ask("PUT", "/v1/jobs/a", file).want(201, "").header.Get("Warning"); !strings.Contains(got, caution) {
+		t.Errorf("warning: %q", got)
+	}
+	if run := w.attemptOf("a"); run.ExecutorConfig["env"] != `A="x"` || run.Legacy {
+		t.Errorf("after it was written again: %v", run)
+	}
+
+	versions := as[[]api.Version](w.a.ask("GET", "/v1/jobs/a/versions", ""))
+	first, _ := json.Marshal(versions[len(versions)-1].Job)
+	w.a.ask("PUT", "/v1/jobs/a", string(first)).want(201, "")
+	keepsQuotes("a rollback", "a")
+}
+
+func TestAPlanSaysWhatAnUnchangedFileChanges(t *testing.T) {
+	w := newWorld(t)
+	at := time.Date(2100, 1, 1, 8, 0, 0, 0, time.UTC)
+	w.putAsOlder(orrery.Job{Name: "a", Schedule: "@manually", Timezone: "Asia/Tokyo", ExpiresAt: at, Overlap: orrery.OverlapQueue, Misfire: orrery.MisfireAll})
+	const same = `"timezone":"Asia/Tokyo","overlap":"queue","misfire":"all"`
+	for field, want := range map[string]string{
+		`"history":0`:                          "history: 0 deletes the job's history",
+		`"kill_grace":"0s"`:                    "kill_grace: 0 kills",
+		`"misfire_window":"0s"`:                "misfire_window: 0 stops",
+		`"misfire_max":0`:                      "misfire_max: 0 turns",
+		`"queue_limit":0`:                      "queue_limit: 0 turns",
+		`"retry":{"backoff":{"initial":"0s"}}`: "retry.backoff.initial: 0 removes",
+		`"retry":{"backoff":{"max":"0s"}}`:     "retry.backoff.max: 0 removes",
+		`"expires_at":"2100-01-01T08:00"`:      "expires_at: moves from 2100-01-01T08:00:00Z to 2099-12-31T23:00:00Z",
+		`"expires_at":"2100-02-01T08:00"`:      "", // the file has changed
+		`"history":5`:                          "",
+	} {
+		change := w.planOf(job("a", "true", same, field))
+		got := strings.Join(change.Cautions, "\n")
+		if !strings.HasPrefix(got, want) || want == "" && got != "" || want != "" && !slices.Contains(change.Warnings, got) {
+			t.Errorf("%s: %+v", field, change)
+		}
+	}
+	w.a.ask("PUT", "/v1/jobs/a", job("a", "true", `"history":0`)).want(201, "")
+	if change := w.planOf(job("a", "false", `"history":0`)); change.Cautions != nil {
+		t.Errorf("once it keeps no history: %+v", change)
+	}
+}
+
+func TestStatusNamesOlderJobsThatBehaveDifferently(t *testing.T) {
+	w := newWorld(t)
+	w.putAsOlder(orrery.Job{Name: "first", Schedule: "@manually", StartDeadline: time.Minute})
+	w.putAsOlder(orrery.Job{Name: "rescue", Needs: []orrery.Need{{Job: "first", On: orrery.NeedFailure}}})
+	w.putAsOlder(orrery.Job{Name: "later", Needs: []orrery.Need{{Job: "first"}}, StartsAt: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)})
+	w.putAsOlder(orrery.Job{Name: "plugin", Schedule: "@manually", Executor: "elsewhere"})
+	w.putAsOlder(orrery.Job{Name: "logs", Schedule: "@manually", Processors: map[string]map[string]string{"files": {}}})
+	w.a.ask("PUT", "/v1/jobs/new", job("new", "true", `"processors":{"files":{}}`)).want(201, "")
+	all := w.awaitWarning("job logs was stored before release 1.0.0: its new log files have mode 0600")
+	for job, want := range map[string]bool{"rescue": true, "later": true, "plugin": true, "first": false, "new": false} {
+		if strings.Contains(all, "job "+job+" was") != want {
+			t.Errorf("%s:\n%s", job, all)
+		}
+	}
+}
+
+func TestJobsThatUseVariablesWhichTheyDoNotInherit(t *testing.T) {
+	names := [][]string{{"JAVA_HOME", "UNUSED"}, {"ONLY_ON_B"}} // of a and b; b runs no commands
+	w := &teams{world: newWorld(t, withTokens, func(o *httpapi.Options) { o.Withheld, names = names[0], names[1:] })}
+	java := job("java", "$JAVA_HOME/bin/java $ONLY_ON_B $NOWHERE")
+	const want = "uses $JAVA_HOME, which the agent has on a but jobs do not inherit"
+	if got := w.planOf(java, boss).Warnings; !strings.Contains(strings.Join(got, "\n"), want) {
+		t.Errorf("plan: %q", got)
+	}
+	if got := w.b.ask("PUT", "/v1/jobs/java", java, boss).want(201, "").header.Values("Warning"); !strings.Contains(strings.Join(got, "\n"), want) {
+		t.Errorf("write: %q", got)
+	}
+	w.awaitWarning("job java "+want, boss)
+
+	reader := bearer(secret + "read")
+	if got := w.awaitWarning("job java uses a variable", reader) + strings.Join(w.planOf(java, reader).Warnings, "\n"); strings.Contains(got, "uses $") {
+		t.Errorf("a reader learns: %s", got)
+	}
+	w.b.ask("GET", "/withheld", "", boss).want(404, "")
+
+	w.apply(`[{scope: shop, run_as: any, members: {team: shop}}]`)
+	team := bearer(w.token("dev", "shop", "write").Token)
+	if got := strings.Join(w.planOf(job("own", "echo $JAVA_HOME"), team).Warnings, "\n"); strings.Contains(got, "uses $") {
+		t.Errorf("a team learns about a member that is not its own: %s", got)
+	}
+	if got := w.b.ask("GET", "/v1/status", "", team).want(200, "").body; strings.Contains(got, "java") {
+		t.Errorf("a team learns about another's job: %s", got)
+	}
+}
