@@ -112,6 +112,7 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 	}
 	if answer.Changed {
 		answer.Index = c.s.index
+		c.settleDropped(command)
 	}
 	return answer
 }

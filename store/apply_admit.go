@@ -236,7 +236,7 @@ func (c *transaction) unplaced(x *execution) bool {
 // its start deadline nor its executor has a part in that.
 func (c *transaction) unplacedPolicy(j *job) orrery.MisfirePolicy {
 	job := j.def.Job
-	if c.s.meta.Version < versionStartDeadline {
+	if !c.s.rulesOfVersion6() {
 		job.StartDeadline, job.Executor = 0, ""
 	}
 	return job.UnplacedPolicy(c.s.Config())

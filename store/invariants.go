@@ -131,6 +131,9 @@ func (a *checker) read() {
 		case bookingSpace:
 			a.bookingBytes += bookingSize(key[len(bookingSpace)+17:], value)
 			a.must(loadJob(a.t, parseNumber(key[len(bookingSpace):][:16])) != nil, "the booking %s has no job", key)
+		case droppedSpace:
+			readRecord(a, key, value, new(orrerypb.DroppedWrite), func(d *orrerypb.DroppedWrite) string { return droppedKey(d.Job) })
+			a.must(a.s.meta.Version >= versionReplay, "%s exists in a state of version %d", key, a.s.meta.Version)
 		case walkSpace:
 			a.must(a.s.catalog != nil, "%s exists although there never was a named definition", key)
 		case auditSpace:

@@ -235,7 +235,7 @@ func (c *transaction) checkUUIDs(puts []*orrerypb.PutJob, deletes []*orrerypb.De
 }
 
 // knowsPings reports whether the executor "elsewhere" has its meaning.
-func (s *State) knowsPings() bool { return s.meta.Version >= versionPings }
+func (s *State) knowsPings() bool { return s.rulesOfVersion6() }
 
 // migrateElsewhere adds the index keys that jobs lack whose executor was "elsewhere" before version 6:
 // their UUIDs, and the timers of their default deadlines.

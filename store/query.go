@@ -89,6 +89,9 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 	case *orrerypb.Request_Identify:
 		return q.identify(body.Identify.GetHash(), req.Author, r)
 	case *orrerypb.Request_Status:
+		if body.Status.GetDropped() {
+			r.Dropped = q.dropped()
+		}
 		r.Scoped = q.s.catalog.Scoped()
 		r.Paused, r.WritesPaused, r.Config = q.s.Paused(), q.s.WritesPaused(), wire.FromConfig(q.s.Config())
 		r.Version, r.Revision, r.Notifications = q.s.meta.Version, q.s.meta.Revision, uint64(q.s.kv.count(noteSpace))

@@ -229,6 +229,7 @@ const (
 	userSpace     = "user/"
 	usersSpace    = "users/"
 	backfillSpace = "backfill/"
+	droppedSpace  = "dropped/"
 	bookingSpace  = "book/"
 	bookedSpace   = "booked/"
 	spentSpace    = "spent/"

@@ -354,6 +354,8 @@ func (s *State) Restore(r io.Reader) error {
 	old := s.kv
 	s.adopt(fresh, in.header.Index, in.header.Term)
 	old.retire()
+	s.endTwin()
+	s.dropped = nil
 	return nil
 }
 
@@ -478,6 +480,7 @@ var recordTypes = map[string]proto.Message{
 	execSpace: (*orrerypb.ExecutionRecord)(nil), outboxSpace: (*orrerypb.OutboxRow)(nil), treeSpace: (*orrerypb.TreeRecord)(nil),
 	requestSpace: (*orrerypb.RequestRecord)(nil), noteSpace: (*orrerypb.Notification)(nil), secretSpace: (*orrerypb.SecretRecord)(nil),
 	auditSpace: (*orrerypb.AuditRecord)(nil), namedSpace: (*orrerypb.NamedRecord)(nil), bookingSpace: (*orrerypb.Booking)(nil), backfillSpace: (*orrerypb.BackfillRecord)(nil),
+	droppedSpace: (*orrerypb.DroppedWrite)(nil),
 }
 
 // Rewrite copies a snapshot. change receives each record with its message type, and may modify its

@@ -39,6 +39,12 @@ type State struct {
 	bug         func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob
 	faults      []string              // panics of commands; only for CheckInvariants
 
+	// While a log of an earlier release is replayed: see dropped.go.
+	twin     *twin
+	disputed bool // the adopted records contain a job that needs a twin
+	ungated  bool // this is a twin
+	dropped  []*orrerypb.DroppedWrite
+
 	// unsuccessful contains the closed executions that neither succeeded nor were skipped. It
 	// is an index, as these are rare but often searched for. It is derived from the records.
 	unsuccessful btree.Set[uint64]
@@ -67,6 +73,7 @@ func (s *State) adopt(records *kv, index, term uint64) {
 	s.unsuccessful, s.jobIndex, s.ends = btree.Set[uint64]{}, jobIndex{}, ends{}
 	records.view(func(t *tx) {
 		s.meta = loadMeta(t)
+		s.disputed = !s.rulesOfVersion6() && hasDisputed(t)
 		s.catalog = loadCatalog(t, s.meta)
 		s.ends.cut = s.meta.LastAtNs
 		t.scan(execSpace, "", func(key, value string) bool {
@@ -89,7 +96,10 @@ func (s *State) adopt(records *kv, index, term uint64) {
 }
 
 // Close releases the memory. The state must not be used afterwards.
-func (s *State) Close() error { return s.kv.close() }
+func (s *State) Close() error {
+	s.endTwin()
+	return s.kv.close()
+}
 
 // Index returns the index of the last applied entry, or of a snapshot restored since.
 func (s *State) Index() uint64 { return s.index }
@@ -158,6 +168,12 @@ func (s *State) Apply(index, term uint64, e *orrerypb.Entry) ([]*orrerypb.Answer
 			answers[i] = refuse(orrery.Unavailable, "leadership changed from term %d to %d before the command was decided", e.Term, term)
 		}
 		return answers, nil
+	}
+	if s.needsTwin(e) {
+		s.beginTwin()
+	}
+	if s.twin != nil {
+		return s.executeTwice(e)
 	}
 	return s.execute(e.Commands)
 }

@@ -85,6 +85,7 @@ const (
 	versionValues        = 6 // parameters, results, repairs, pause_after
 	versionNoticeSlots   = 6 // notifications contain the outcome of each slot
 	versionScopes        = 6 // scopes can be defined, and their rights are checked; tokens and logins
+	versionUngated       = 6 // the release that introduced it applied some of these at every version; see dropped.go
 	versionPings         = 6 // jobs elsewhere
 )
 
@@ -260,7 +261,7 @@ const unknownCommand unknown = "store: command has no body, or one that this ver
 // from this release's commands.
 func (s *State) needs(command *orrerypb.Command) uint32 {
 	needs := fieldsNeed(command)
-	if text := textNeeds(command.GetPutJob().GetJob()); s.declared == 0 || text <= s.declared {
+	if text := textNeeds(command.GetPutJob().GetJob()); s.declared == 0 || s.ungated || text <= s.declared {
 		return max(needs, text)
 	}
 	return needs
@@ -305,6 +306,7 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	}
 	if former < versionReplay && c.raisedTo(versionReplay) {
 		c.migrateElsewhere()
+		c.storeDropped(command.Dropped)
 	}
 	if former < versionEnds && c.keepsExpired() {
 		c.migrateExpiries()

@@ -1,0 +1,285 @@
+package store
+
+import (
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// The release with version 6 applied some of its rules to earlier entries too. It refused jobs for
+// their texts, and then gave later jobs and executions other ids. Its own entries refer to those
+// ids, so a log that it has continued only fits the state that it computed.
+//
+// Whether it has continued a log shows only later. So from the first job that it treats
+// differently, a server applies each entry to a second state as well, by that release's rules,
+// until the version is raised. If that release raised it, the cluster has lived with the second
+// state, and that one stays. Confirmed writes that only the other state has are reported. They are
+// not repeated: the job may have been replaced by now, and would run twice.
+//
+// The leader hands its report to the raise to version 7, which stores it. It ends for each job
+// that is written or deleted, and for all with a note.
+
+// EventWriteDropped reports a confirmed write of a job that the state lacks, with the time of that
+// write. Only servers that replay the write emit it.
+const EventWriteDropped = "write_dropped"
+
+// ActionDismissDropped is the action of the note that ends the report of dropped writes.
+const ActionDismissDropped = "dismiss_dropped_writes"
+
+const (
+	// droppedTracked bounds the jobs whose writes are tracked: as many as a cluster is designed for.
+	droppedTracked = 100_000
+
+	// droppedKept and droppedBytesKept bound the report, which must fit into one entry. Beyond the
+	// bytes, it has names without definitions. Events name all.
+	droppedKept      = 2000
+	droppedBytesKept = 512 << 10
+)
+
+// twin is the second state.
+type twin struct {
+	*State
+
+	// When each job was last written in only one of the states, by the state that lacks that write.
+	ownLacks, twinLacks map[string]int64
+}
+
+// disputed reports whether the release with version 6 treats a job differently below that version.
+func disputed(j *orrerypb.Job) bool {
+	return textNeeds(j) > firstVersion || j.GetStartDeadlineNs() > 0
+}
+
+// hasDisputed reports whether the records contain a disputed version of a job.
+func hasDisputed(t *tx) (found bool) {
+	record := new(orrerypb.JobRecord)
+	t.scan(defSpace, "", func(_, value string) bool {
+		decode(value, record)
+		found = disputed(record.Job)
+		return !found
+	})
+	return found
+}
+
+// rulesOfVersion6 reports whether the rules apply that the release with version 6 applied at every version.
+func (s *State) rulesOfVersion6() bool { return s.meta.Version >= versionUngated || s.ungated }
+
+// needsTwin reports whether the second state must begin before an entry.
+func (s *State) needsTwin(e *orrerypb.Entry) bool {
+	if s.twin != nil || s.offers < versionReplay || s.noHistory || s.rulesOfVersion6() {
+		return false
+	}
+	return s.disputed || slices.ContainsFunc(e.Commands, func(c *orrerypb.Command) bool { return disputed(c.GetPutJob().GetJob()) })
+}
+
+// beginTwin copies the state. The copy shares the bytes of its records.
+func (s *State) beginTwin() {
+	records, err := openKV()
+	must(err)
+	s.kv.view(func(from *tx) {
+		records.update(func(to *tx) {
+			from.scan("", "", func(key, value string) bool {
+				to.put(key, value)
+				return true
+			})
+		})
+	})
+	s.twin = &twin{State: &State{offers: s.offers, ungated: true}, ownLacks: map[string]int64{}, twinLacks: map[string]int64{}}
+	s.twin.adopt(records, s.index, s.term)
+}
+
+// endTwin drops the second state, if there is one.
+func (s *State) endTwin() {
+	if s.twin != nil {
+		s.twin.kv.retire()
+		s.twin = nil
+	}
+}
+
+// executeTwice executes an entry in both states. If it raises them to version 6 or later, one stays.
+func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb.Event) {
+	t := s.twin
+	t.index, t.term = s.index, s.term
+	answers, events := s.execute(e.Commands)
+	twinAnswers, twinEvents := t.execute(e.Commands)
+	for i, c := range e.Commands {
+		own, other := s.tookEffect(answers[i]), s.tookEffect(twinAnswers[i])
+		track(t.twinLacks, c, other, own)
+		// What this state has refused for good, an earlier release has refused too.
+		track(t.ownLacks, c, own, other && orrery.Code(answers[i].Code) == orrery.Unavailable)
+	}
+	if s.meta.Version < versionUngated {
+		return answers, events
+	}
+	dropped := compareJobs(s, t.State, t.ownLacks)
+	if slices.ContainsFunc(e.Commands, isRaiseByVersion6) {
+		dropped = compareJobs(t.State, s, t.twinLacks)
+		answers, events = twinAnswers, twinEvents
+		own := s.kv
+		s.adopt(t.kv, s.index, s.term)
+		t.kv = own
+	}
+	s.endTwin()
+	for _, d := range dropped {
+		events = append(events, &orrerypb.Event{Kind: EventWriteDropped, Index: s.index, Nth: uint32(len(events)), AtNs: d.AtNs, Job: d.Job})
+	}
+	if s.meta.Version < versionReplay {
+		s.dropped = bounded(dropped)
+	}
+	return answers, events
+}
+
+// tookEffect reports whether a command of the current entry has changed the state.
+func (s *State) tookEffect(a *orrerypb.Answer) bool { return a.Changed && a.Index == s.index }
+
+func isRaiseByVersion6(c *orrerypb.Command) bool {
+	return c.GetRaiseVersion().GetVersion() == versionUngated && c.GetRaiseVersion().GetOffered() == 0
+}
+
+// track updates the writes that a state lacks, after a command took effect here, or there.
+func track(lacks map[string]int64, c *orrerypb.Command, here, there bool) {
+	names := replacedJobs(c)
+	switch {
+	case here:
+		for _, name := range names {
+			delete(lacks, name)
+		}
+	case there && len(lacks) < droppedTracked:
+		if toggle := c.GetSetEnabled(); toggle != nil {
+			names = append(names, toggle.Name)
+		}
+		for _, name := range names {
+			lacks[name] = c.AtNs
+		}
+	}
+}
+
+// replacedJobs returns the jobs that a command writes as a whole, or deletes.
+func replacedJobs(c *orrerypb.Command) (names []string) {
+	switch body := c.Body.(type) {
+	case *orrerypb.Command_PutJob:
+		names = append(names, body.PutJob.GetJob().GetName())
+	case *orrerypb.Command_DeleteJob:
+		names = append(names, body.DeleteJob.GetName())
+	case *orrerypb.Command_WriteJobs:
+		for _, put := range body.WriteJobs.GetPuts() {
+			names = append(names, put.GetJob().GetName())
+		}
+		for _, d := range body.WriteJobs.GetDeletes() {
+			names = append(names, d.GetName())
+		}
+	}
+	return names
+}
+
+// compareJobs returns the writes that kept lacks and that make a difference, by job.
+func compareJobs(kept, other *State, lacks map[string]int64) (dropped []*orrerypb.DroppedWrite) {
+	for _, name := range slices.Sorted(maps.Keys(lacks)) {
+		if confirmed := other.written(name); !sameDefinition(kept.written(name), confirmed) {
+			dropped = append(dropped, &orrerypb.DroppedWrite{Job: name, AtNs: lacks[name], Deleted: confirmed == nil, Definition: confirmed})
+		}
+	}
+	return dropped
+}
+
+// sameDefinition compares what users wrote: Legacy is inferred. Either may be nil.
+func sameDefinition(a, b *orrerypb.Job) bool {
+	if a != nil && a.Legacy != b.GetLegacy() {
+		a = proto.CloneOf(a)
+		a.Legacy = !a.Legacy
+	}
+	return proto.Equal(a, b)
+}
+
+// written returns the current definition of a job, or nil.
+func (s *State) written(name string) *orrerypb.Job {
+	if def, _ := s.InForce(name); def != nil {
+		return def.Record.Job
+	}
+	return nil
+}
+
+// bounded cuts a report to its limits.
+func bounded(dropped []*orrerypb.DroppedWrite) []*orrerypb.DroppedWrite {
+	dropped = dropped[:min(len(dropped), droppedKept)]
+	left := droppedBytesKept
+	for _, d := range dropped {
+		if size := proto.Size(d.Definition); size <= left {
+			left -= size
+		} else {
+			d.Definition = nil
+		}
+	}
+	return dropped
+}
+
+// DroppedWrites returns the confirmed writes that this server found missing when it replayed its log,
+// by job. A leader hands them to the raise to version 7; from then on there are none. They are
+// shared and must not be modified.
+func (s *State) DroppedWrites() []*orrerypb.DroppedWrite {
+	if s.twin != nil {
+		return bounded(compareJobs(s, s.twin.State, s.twin.ownLacks))
+	}
+	return s.dropped
+}
+
+func droppedKey(job string) string { return droppedSpace + job }
+
+// storeDropped stores the leader's report, without the jobs that are as confirmed by now.
+func (c *transaction) storeDropped(dropped []*orrerypb.DroppedWrite) {
+	for _, d := range dropped {
+		if now := c.stored(d.Job); (now == nil) != d.Deleted || now != nil && !sameDefinition(now, d.Definition) {
+			c.t.put(droppedKey(d.Job), encode(d))
+		}
+	}
+	c.s.dropped = nil
+}
+
+// settleDropped ends the report for the jobs that a command has dealt with.
+func (c *transaction) settleDropped(command *orrerypb.Command) {
+	if len(c.s.dropped)+c.t.kv.count(droppedSpace) == 0 {
+		return
+	}
+	names := replacedJobs(command)
+	if toggle := command.GetSetEnabled(); toggle != nil || command.GetNote().GetAction() == ActionDismissDropped {
+		for _, d := range c.s.listDropped(c.t) {
+			if toggle == nil || toggle.Name == d.Job && sameDefinition(c.stored(d.Job), d.Definition) {
+				names = append(names, d.Job)
+			}
+		}
+	}
+	for _, name := range names {
+		c.t.del(droppedKey(name))
+	}
+	if len(names) > 0 {
+		c.s.dropped = slices.DeleteFunc(slices.Clone(c.s.dropped), func(d *orrerypb.DroppedWrite) bool { return slices.Contains(names, d.Job) })
+	}
+}
+
+// listDropped returns the stored report or, before version 7, this server's own.
+func (s *State) listDropped(t *tx) []*orrerypb.DroppedWrite {
+	all := slices.Clone(s.dropped)
+	t.scan(droppedSpace, "", func(key, _ string) bool {
+		all = append(all, load[orrerypb.DroppedWrite](t, key))
+		return true
+	})
+	return all
+}
+
+// dropped lists the dropped writes, each with the job that the state has instead. They may concern any scope.
+func (q query) dropped() (all []*orrerypb.DroppedWrite) {
+	if !q.seesAll() {
+		return nil
+	}
+	for _, d := range q.s.listDropped(q.t) {
+		d = proto.CloneOf(d)
+		if uid, ok := lookupName(q.t, d.Job); ok {
+			d.Found = &orrerypb.JobBase{Uid: uid, Version: loadJob(q.t, uid).Version}
+		}
+		all = append(all, d)
+	}
+	return all
+}
