@@ -189,6 +189,7 @@ type execution struct {
 	chosen        []string               // the member of the first attempt of each slot, also if that was withdrawn
 	notifications []requiredNotification // required notifications
 	outboxFull    bool                   // the outbox was full, so a notification may be missing
+	missedUnasked bool                   // it was missed, which the lists of events leave out for the members' receivers
 	assigned      bool                   // an attempt was assigned, whether or not it ever started
 	missed        point                  // when it was found not to start in time
 	slow          point                  // when it was reported as slow

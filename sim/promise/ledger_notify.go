@@ -1,6 +1,8 @@
 package promise
 
 import (
+	"cmp"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -120,6 +122,10 @@ func (r *reader) missed(e *orrerypb.Event) {
 	}
 	x.missed = r.point
 	r.trouble(x.job, orrery.NewsMissed)
+	if x.version != nil {
+		list := cmp.Or(x.version.def.Notify.When, r.config.Notify.When)
+		x.missedUnasked = list != 0 && list&orrery.NewsMissed == 0
+	}
 	reported := x.job.missed != 0 && r.stamp-x.job.missed < int64(store.MissedAgain)
 	if !reported && r.requireNews(x, store.NotificationMissed, orrery.Occasion{News: orrery.NewsMissed}) {
 		x.job.missed = r.stamp

@@ -51,6 +51,7 @@ func notified(t *checker) {
 		}
 		n.checkSlowReported(x)
 		n.checkUnwanted(x)
+		n.checkUnasked(x)
 	}
 }
 
@@ -163,6 +164,18 @@ func (n deliveries) checkUnwanted(x *execution) {
 					x.id, x.job.name, notificationVerbs[kind], moment(tries[0].At))
 			}
 		}
+	}
+}
+
+// checkUnasked checks that a missed run is not reported against an explicit list of events.
+func (n deliveries) checkUnasked(x *execution) {
+	if !x.missedUnasked {
+		return
+	}
+	n.checks++
+	if tries := n.tries[notificationKey{x.id, store.NotificationMissed, false}]; len(tries) > 0 {
+		n.violation(tries[0].At, "a notification that execution %d of %s had missed its time was sent at %s, although the list of events excludes it",
+			x.id, x.job.name, moment(tries[0].At))
 	}
 }
 

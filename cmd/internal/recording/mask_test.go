@@ -24,6 +24,7 @@ func TestMaskKeepsLengthAndForm(t *testing.T) {
 		`{"PASS":"secret://db","HOST":"db1"}`:   `{"PASS":"secret://db","xxxx":"xx1"}`,
 		`{"id": 7, "ok": true}`:                 `{"xx": 1, "xx": true}`,
 		`{{if eq .JobName "db1"}}a{{end}}`:      `{{if eq .JobName "xx1"}}x{{end}}`,
+		`export A=tcp://logs:514`:               `export x=tcp://xxxx:514`,
 		"naïve":                                 "xxxxxx",
 	} {
 		b := []byte(text)
