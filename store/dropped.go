@@ -117,6 +117,11 @@ func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 	dropped := compareJobs(s, t.State, t.ownLacks)
 	if slices.ContainsFunc(e.Commands, isRaiseByVersion6) {
 		dropped = compareJobs(t.State, s, t.twinLacks)
+		for _, d := range dropped {
+			if d.Definition = proto.CloneOf(d.Definition); !d.Deleted {
+				d.Definition.Legacy = true // an earlier release wrote it
+			}
+		}
 		answers, events = twinAnswers, twinEvents
 		own := s.kv
 		s.adopt(t.kv, s.index, s.term)
@@ -225,6 +230,13 @@ func (s *State) DroppedWrites() []*orrerypb.DroppedWrite {
 	}
 	return s.dropped
 }
+
+// MayDropWrites reports whether DroppedWrites returns any, now or after further entries.
+func (s *State) MayDropWrites() bool { return !s.rulesOfVersion6() || len(s.dropped) > 0 }
+
+// RecallDropped sets the DroppedWrites of the next snapshot that is restored. A snapshot from before
+// version 7 does not contain them.
+func (s *State) RecallDropped(dropped []*orrerypb.DroppedWrite) { s.recalled = dropped }
 
 func droppedKey(job string) string { return droppedSpace + job }
 

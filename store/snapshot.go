@@ -355,7 +355,7 @@ func (s *State) Restore(r io.Reader) error {
 	s.adopt(fresh, in.header.Index, in.header.Term)
 	old.retire()
 	s.endTwin()
-	s.dropped = nil
+	s.dropped, s.recalled = s.recalled, nil
 	return nil
 }
 

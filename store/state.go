@@ -44,6 +44,7 @@ type State struct {
 	disputed bool // the adopted records contain a job that needs a twin
 	ungated  bool // this is a twin
 	dropped  []*orrerypb.DroppedWrite
+	recalled []*orrerypb.DroppedWrite // see RecallDropped
 
 	// unsuccessful contains the closed executions that neither succeeded nor were skipped. It
 	// is an index, as these are rare but often searched for. It is derived from the records.
