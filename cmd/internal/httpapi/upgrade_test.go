@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -170,4 +171,15 @@ func TestJobsThatUseVariablesWhichTheyDoNotInherit(t *testing.T) {
 	if got := w.b.ask("GET", "/v1/status", "", team).want(200, "").body; strings.Contains(got, "java") {
 		t.Errorf("a team learns about another's job: %s", got)
 	}
+}
+
+func TestStatusFindsVariablesBeyondTheFirstPageOfJobs(t *testing.T) {
+	w := newWorld(t, func(o *httpapi.Options) { o.Withheld = []string{"JAVA_HOME"} })
+	jobs := []string{job("z", "echo $JAVA_HOME")}
+	for i := range 1000 {
+		jobs = append(jobs, job(fmt.Sprint("j", i), "true"))
+	}
+	slices.Reverse(jobs)
+	w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(jobs, ",")+"]").want(200, "")
+	w.awaitWarning("job z uses $JAVA_HOME")
 }

@@ -252,6 +252,23 @@ func TestFiringAlertsAreRepeated(t *testing.T) {
 	}
 }
 
+// Otherwise an alert that the default raised would expire.
+func TestMissedRunsAreRepeatedByDefault(t *testing.T) {
+	b := &fakeState{jobs: map[string]*troubled{
+		"notified":         {state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed), MissedNs: ended.UnixNano()}},
+		"before-version-7": {state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed)}},
+	}}
+	url, got := listen(t, nil)
+	h := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
+	h.cfg.Leads = func() bool { return true }
+	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
+		t.Fatalf("%v, received %v", err, got())
+	}
+	if all := alertsIn(t, got()[0].body); len(all) != 1 || all[0].Labels["job_name"] != "notified" {
+		t.Errorf("received %+v", all)
+	}
+}
+
 // A repetition that was read before a recovery does not raise the alert again.
 func TestRecoveryOvertakesRepetition(t *testing.T) {
 	b := &fakeState{jobs: map[string]*troubled{"fails": failing(1)}}
