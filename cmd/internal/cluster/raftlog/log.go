@@ -151,11 +151,12 @@ type Log struct {
 	sitOutUntil    time.Time // see stuck
 	checks         []check   // oldest first
 
-	lastID    uint64 // of snapshots taken and restored
-	taking    *pendingSnapshot
-	restoring *pendingRestore
-	replacing sync.Mutex // held by Restore
-	sealed    bool       // Restore is replacing the state: proposals are refused
+	lastID     uint64 // of snapshots taken and restored
+	taking     *pendingSnapshot
+	unreleased int // snapshots that raft is still writing
+	restoring  *pendingRestore
+	replacing  sync.Mutex // held by Restore
+	sealed     bool       // Restore is replacing the state: proposals are refused
 
 	servers      []Server // according to gossip
 	bootstrapErr error    // what BootstrapError returns

@@ -228,6 +228,7 @@ func (l *Log) takeSnapshot() (raft.FSMSnapshot, error) {
 	l.lastID++
 	t := &pendingSnapshot{l: l, id: l.lastID, index: l.delivered, chunks: make(chan snapshotChunk, 1), gone: make(chan struct{}), requested: true}
 	l.taking = t
+	l.unreleased++
 	l.notifyWatch(SnapshotBegun, l.raft.CurrentTerm(), t.index)
 	l.deliver(actors.StoreName, store.SnapshotWanted{ID: t.id})
 	return t, nil
@@ -303,6 +304,7 @@ func (t *pendingSnapshot) Release() {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	t.dropped = true
+	t.l.unreleased--
 	t.requestNext()
 }
 

@@ -57,9 +57,9 @@ func (l *Log) Rebuild(ctx context.Context, fetch func() (io.ReadCloser, error)) 
 		return errRebuilding
 	}
 	defer l.rebuilding.Store(false)
-	// A snapshot of the old state that is being written might become the newest. This one waits for it,
-	// and is refused.
-	_ = l.do(ctx, func() error { return l.raft.Snapshot().Error() })
+	if err := l.await(ctx, l.writesNoSnapshot); err != nil { // one of the old state might become the newest
+		return fmt.Errorf("wait for a snapshot to be written: %w", err)
+	}
 	from, err := fetch()
 	if err != nil {
 		return err
@@ -69,8 +69,8 @@ func (l *Log) Rebuild(ctx context.Context, fetch func() (io.ReadCloser, error)) 
 	if err != nil {
 		return err
 	}
-	if err := l.awaitDelivery(ctx, meta.Index); err != nil {
-		return errors.Join(err, sink.Cancel())
+	if err := l.await(ctx, func() bool { return l.lastDelivered() >= meta.Index }); err != nil {
+		return errors.Join(fmt.Errorf("wait for entry %d: %w", meta.Index, err), sink.Cancel())
 	}
 	err = l.adopt(meta, sink)
 	if l.leaderTerm() == 0 && l.raft.State() == raft.Leader { // as after Restore
@@ -98,17 +98,25 @@ func (l *Log) receiveState(r io.Reader) (meta raft.SnapshotMeta, sink raft.Snaps
 	return meta, sink, nil
 }
 
-// awaitDelivery waits until this server's own log is committed up to index.
-func (l *Log) awaitDelivery(ctx context.Context, index uint64) error {
-	for l.lastDelivered() < index {
+// await polls until done returns true.
+func (l *Log) await(ctx context.Context, done func() bool) error {
+	for !done() {
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("wait for entry %d: %w", index, err)
+			return err
 		}
 		if !l.sleep(10 * time.Millisecond) {
 			return raft.ErrRaftShutdown
 		}
 	}
 	return nil
+}
+
+func (l *Log) writesNoSnapshot() bool {
+	l.delivering.Lock() // one may be about to begin
+	defer l.delivering.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.unreleased == 0
 }
 
 func (l *Log) lastDelivered() uint64 {
