@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -85,8 +86,8 @@ func rounded(s *scenario.Scenario) string {
 const later = `
 members 3 servers, 1 agent
 seeds 1..50
-lasts 3m10s
-starts 2026-01-05T00:01:25.739Z
+lasts 3m23s
+starts 2026-01-05T00:01:12.224Z
 
 tag m4 disk=fast
 slots m4 2
@@ -96,9 +97,11 @@ job b every 7s delivery exclusive disabled
 job c every 1h delivery exclusive
 job d every 20s takes 3s delivery exclusive on disk=fast
 
-at 54s run d
-at 14s partition m4 | rest for 16s
-at 44s transfer-leader
+at 1m8s run d
+at 8s pause m4 for 5s
+at 27s partition m4 | rest for 16s
+at 58s transfer-leader
+at 1m18s crash m1 for 10s
 `
 
 // A scenario's recording yields that scenario, and a later start yields its remainder. A fault spans from the last
@@ -122,7 +125,7 @@ func TestTheScenarioOfARecording(t *testing.T) {
 	for _, v := range r.Judge().Verdicts { // on the available data
 		want := uncheckable[v.Promise]
 		if uncheckable[v.Promise] == "" {
-			want = "the log before 00:01:40.739"
+			want = "the log before 00:01:27.224"
 		}
 		if !slices.Equal(v.Notes, []string{want}) {
 			t.Errorf("%s has the notes %q, want %s", v.Promise, v.Notes, want)
@@ -198,7 +201,9 @@ func TestTheTraceOfARecording(t *testing.T) {
 	count := func(all []sim.Record) map[string]int {
 		n := map[string]int{}
 		for _, r := range all {
-			if r.Actor == "state" {
+			if r.Actor == actors.ComparerName {
+				continue // it is not recorded
+			} else if r.Actor == "state" {
 				r.Member = "" // the first that had it
 			} else if r.Kind != sim.Delivered && (r.Kind != sim.Emitted || r.What == "StateHash") {
 				continue
