@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -185,11 +186,38 @@ func TestARestoreRaisesNoFalseAlarm(t *testing.T) {
 	for _, s := range servers {
 		s.until("the restored state", func() bool { return s.has("before") && !s.has("after") })
 	}
-	restored := float64(time.Now().Unix())
 	for _, s := range servers {
-		s.until("a comparison", func() bool { return s.metric("orrery_state_compared_timestamp_seconds") > restored })
-		if log := s.log.String(); strings.Contains(log, "has diverged") || strings.Contains(log, "none has a majority") {
-			t.Error("a false alarm")
+		s.comparesQuietly()
+	}
+}
+
+// The survivors have logs of different lengths, so their states differ until one leads.
+func TestARecoveredQuorumRaisesNoFalseAlarm(t *testing.T) {
+	longtest.Only(t)
+	cfgs, servers := skippingTrio(t)
+	servers[1].stopCleanly()
+	servers[0].putManual("late")
+	servers[0].stopCleanly()
+	servers[2].stopCleanly()
+	peers := fmt.Sprintf(`[{"id": "m1", "address": "127.0.0.1:%d"}, {"id": "m2", "address": "127.0.0.1:%d"}]`, cfgs[0].RPCPort, cfgs[1].RPCPort)
+	for i := range 2 {
+		if err := os.WriteFile(filepath.Join(cfgs[i].DataDir, "raft", "peers.json"), []byte(peers), 0o600); err != nil {
+			t.Fatal(err)
 		}
+		servers[i] = beginSkipping(t, cfgs[i])
+	}
+	for _, s := range servers[:2] {
+		s.until("the job", func() bool { return s.has("late") })
+		s.comparesQuietly()
+	}
+}
+
+// comparesQuietly waits for a comparison, and fails if any has found a difference.
+func (r *running) comparesQuietly() {
+	r.t.Helper()
+	now := float64(time.Now().Unix())
+	r.until("a comparison", func() bool { return r.metric("orrery_state_compared_timestamp_seconds") > now })
+	if log := r.log.String(); strings.Contains(log, "has diverged") || strings.Contains(log, "none has a majority") {
+		r.t.Error("a false alarm")
 	}
 }
