@@ -130,7 +130,7 @@ type ClusterConfig struct {
 	Compat          string   `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: jobs that do not set compat behave as in Dkron"`
 	NotifyBefore    bool     `json:"notify_before,omitempty" doc:"call the members' webhooks when executions start"`
 	NotifyAfter     string   `json:"notify_after,omitempty" enum:"none,failure,all" doc:"call the members' webhooks after no, failed or all executions"`
-	NotifyWhen      Words    `json:"notify_when,omitempty" enum:"failure,recovery,missed,slow,late" doc:"notifications for jobs that do not set notify.when; default failure, recovery and late"`
+	NotifyWhen      Words    `json:"notify_when,omitempty" enum:"failure,recovery,missed,slow,late" doc:"notifications for jobs that do not set notify.when; default all but slow"`
 }
 
 // FromConfig converts the settings to their JSON form.
