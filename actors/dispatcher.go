@@ -63,6 +63,8 @@ type Dispatcher struct {
 	version    uint32 // current version of Apply
 	raised     uint32 // the proposed one
 
+	dropped []*orrerypb.DroppedWrite // for the raise to store
+
 	// The time.
 	clock    leaderClock // not known at first, if no member knew it
 	clockSet uint64      // index of the entry that last set it
@@ -244,7 +246,7 @@ func (d *Dispatcher) stale(msg any) bool {
 func (d *Dispatcher) lead(m LeadershipGained) {
 	d.reset()
 	d.phase, d.term, d.ledAt = dispatcherTakingOver, m.Term, d.env.Boot()
-	d.config, d.version = m.Config.WithDefaults(), m.Version
+	d.config, d.version, d.dropped = m.Config.WithDefaults(), m.Version, m.Dropped
 	d.clock, d.clockSet, d.lastAt = newLeaderClock(d.env, m), m.ClockSet, m.LastAt
 	if m.Silence > d.config.LostAfter {
 		d.oldLeasesEnd = m.Boot + m.Silence

@@ -63,7 +63,7 @@ func (d *Dispatcher) proposeRaise(version uint32) {
 		return
 	}
 	d.raised = version
-	raise := &orrerypb.RaiseVersion{Version: version, Offered: store.Version}
+	raise := &orrerypb.RaiseVersion{Version: version, Offered: store.Version, Dropped: d.dropped}
 	command := &orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: raise}}
 	if d.clock.Known() {
 		d.stamp(command)

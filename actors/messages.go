@@ -30,6 +30,8 @@ type LeadershipGained struct {
 	Silence time.Duration
 
 	Lined, Watches bool // see [store.State.Pending]
+
+	Dropped []*orrerypb.DroppedWrite // see [store.State.DroppedWrites]
 }
 
 // LeadershipLost makes them discard everything they know. From the Store.

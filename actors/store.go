@@ -261,6 +261,7 @@ func (s *Store) activate(names []string) {
 		Version:  meta.GetVersion(),
 	}
 	gained.Lined, gained.Watches = s.state.Pending()
+	gained.Dropped = s.state.DroppedWrites()
 	gained.Silence = s.state.Silence(later(gained.Wall, gained.LastAt))
 	for _, name := range names {
 		s.env.Send(Address{Actor: name}, gained)

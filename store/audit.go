@@ -134,6 +134,9 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 		return &orrerypb.AuditRecord{Action: ActionClearHistory, Job: body.ClearHistory.Job, Version: answer.Version}
 	case *orrerypb.Command_Cancel:
 		x := c.executions[body.Cancel.Execution] // it may have left the history already
+		if x.gone && !c.s.rulesOfVersion6() {
+			return &orrerypb.AuditRecord{Action: ActionCancelExecution, Execution: x.Id}
+		}
 		return &orrerypb.AuditRecord{Action: ActionCancelExecution, Job: x.JobName, Execution: x.Id}
 	case *orrerypb.Command_CancelBooking:
 		return &orrerypb.AuditRecord{Action: ActionCancelBooking, Job: body.CancelBooking.Job, About: body.CancelBooking.Key}

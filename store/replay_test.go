@@ -75,3 +75,16 @@ func TestAStartDeadlineJoinsTheMisfireWindowInVersion6(t *testing.T) {
 		_ = s.state.Close()
 	}
 }
+
+// Version 5 did not name the job of a cancelled execution that left the history at once.
+func TestTheAuditRowOfACancelIsThatOfItsVersion(t *testing.T) {
+	for version, want := range map[string]string{"5": "", "6": "a"} {
+		s := newScript()
+		s.do(t, "raise-version "+version, "put a history=1", "run a", "run a", "work 2 ok", "cancel 1 by=ann")
+		rows := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Limit: 1}}}).Audit
+		if len(rows) != 1 || rows[0].Job != want {
+			t.Errorf("version %s: %v, want the job %q", version, rows, want)
+		}
+		_ = s.state.Close()
+	}
+}

@@ -27,7 +27,7 @@ func jobCommand() *cobra.Command {
 	return group("job", "Manage jobs",
 		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(), jobRunCommand(),
 		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobBackfillCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
-		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(), jobExportCommand(), jobImportCommand())
+		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(), jobExportCommand(), jobImportCommand(), jobDroppedCommand())
 }
 
 func jobListCommand() *cobra.Command {

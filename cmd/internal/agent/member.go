@@ -292,6 +292,7 @@ func (m *member) openServer(context.Context) (err error) {
 		return err
 	}
 	m.onClose(m.raft.Close)
+	m.recallDropped()
 	m.openReplica()
 	hooks, err := m.cfg.Hooks()
 	if err != nil {

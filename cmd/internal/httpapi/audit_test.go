@@ -219,7 +219,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"putScope": true, "deleteScope": true, "createToken": true, "revokeToken": true, "revokeTokens": true,
 		"book": true, // the booking has its author instead
 	}
-	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "listTokens": true, "recording": true, "planRestore": true} // privileged, but read-only
+	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "listDropped": true, "listTokens": true, "recording": true, "planRestore": true} // privileged, but read-only
 	for id, noted := range httpapi.AuditActions() {
 		if known := byChange[id] || reads[id]; known == (noted != "") {
 			t.Errorf("%s is noted as %q", id, noted)

@@ -235,6 +235,8 @@ var cells = map[string]cell{
 	"audit": {}, "events": {}, "heldBySchedule": {}, "stats": {}, "busy": {}, "listJobs": {path: "/v1/jobs?fields=name,command,recent,dependent_jobs"}, "listExecutions": {},
 	"upcoming": {path: "/v1/upcoming?names=100"}, "rehearse": {}, "checkSchedule": {path: "/v1/schedules:check?schedule=@daily"}, "crowdOfSchedule": {path: "/v1/schedules:crowd?schedule=@daily"},
 
+	"listDropped": {}, "dismissDropped": {},
+
 	"listSecrets":  {},
 	"setSecret":    {path: "/v1/secrets/%-spare", body: `{"value":"another value"}`, prepare: sending("PUT", "/v1/secrets/%-spare", spareSecret)},
 	"removeSecret": {path: "/v1/secrets/%-spare", prepare: sending("PUT", "/v1/secrets/%-spare", spareSecret)},

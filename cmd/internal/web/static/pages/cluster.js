@@ -137,7 +137,7 @@ const words = /** @type {Record<string, string>} */ ({
   put_resource: "saved the resource", delete_resource: "deleted the resource", retry_execution: "retried", mark_done: "marked as done", cancel_booking: "cancelled a booking of",
   set_secret: "set the secret", remove_secret: "removed the secret", leave: "made a member leave", join: "made a member rejoin", drain_member: "drained", undrain_member: "undrained", remove_member: "removed the member", remove_server: "removed the raft server",
   log_in: "logged in", end_login: "ended a login of", put_scope: "saved the scope", delete_scope: "deleted the scope", create_token: "created the token", revoke_token: "revoked the token",
-  transfer_leadership: "transferred leadership", choose_state: "chose the state of", take_snapshot: "took a snapshot", save_recording: "saved the recording of", restore_snapshot: "restored a snapshot",
+  transfer_leadership: "transferred leadership", dismiss_dropped_writes: "dismissed the dropped writes", choose_state: "chose the state of", take_snapshot: "took a snapshot", save_recording: "saved the recording of", restore_snapshot: "restored a snapshot",
 });
 
 /**
