@@ -117,6 +117,9 @@ func (r *Run) opening() (state *store.State, at time.Duration, missing string) {
 		}
 	}
 	slices.SortStableFunc(parts, func(a, b *recording.Part) int { return a.Header.At.Compare(b.Header.At) })
+	if len(parts) > 1 && parts[0].Header.Part == 1 && r.beginsBeforeStart(first) {
+		parts = append(parts[1:], parts[0]) // the history has no times for what that server applied again
+	}
 	for _, p := range parts {
 		state, members, err := p.Known()
 		if err != nil {
@@ -136,6 +139,19 @@ func (r *Run) opening() (state *store.State, at time.Duration, missing string) {
 		return state, at, missing
 	}
 	return nil, 0, "no recorded state precedes the recorded log entries"
+}
+
+// beginsBeforeStart reports whether the first stamp in the log from an index on is before r.Start.
+func (r *Run) beginsBeforeStart(index uint64) bool {
+	for ; index <= r.newest; index++ {
+		e, _ := wire.DecodeEntry(r.entries[index].content) // an actor has decoded it
+		for _, command := range e.GetCommands() {
+			if command.GetAtNs() != 0 {
+				return wire.Time(command.GetAtNs()).Before(r.Start)
+			}
+		}
+	}
+	return false
 }
 
 // An entry older than stale was probably reapplied after a restart, because commits are faster. The leader's
