@@ -140,9 +140,15 @@ unit-test: ## test orrery.service with typical jobs, under systemd in a containe
 compose-test: image ## test the cluster of docker-compose.yml: replication, placement and leader failover
 	.ci/compose-test
 
-FORMER ?= 1879a41
+FORMER ?= 1879a41 48d6b2b f67f7f8
 .PHONY: upgrade-test
-upgrade-test: ## test a rolling upgrade from the release FORMER=COMMIT while jobs run
-	rm -rf out/former && mkdir -p out/former && git archive $(FORMER) | tar -x -C out/former
-	cd out/former && go build -o ../orrery-$(FORMER) ./cmd/orrery
-	LIVE_FORMER=$(CURDIR)/out/orrery-$(FORMER) go test ./cmd/internal/lab/live/livetest -run TestUpgradeOfAFormerRelease -v
+upgrade-test: $(FORMER:%=out/orrery-%) out/orrery-f67f7f8 ## test the upgrade from each release, or from FORMER=COMMIT: rolling while jobs run, and the replay of its logs
+	for former in $(FORMER); do \
+		LIVE_FORMER=$(CURDIR)/out/orrery-$$former LIVE_SIXTH=$(CURDIR)/out/orrery-f67f7f8 go test -count=1 -v \
+			./cmd/internal/lab/live/livetest ./cmd/internal/lab/apimodel -run 'AFormerRelease|OfARelease' || exit 1; \
+	done
+
+out/orrery-%:
+	rm -rf out/former-$* && mkdir -p out/former-$* && git archive $* | tar -x -C out/former-$*
+	cd out/former-$* && go build -o ../orrery-$* ./cmd/orrery
+	rm -rf out/former-$*

@@ -151,12 +151,17 @@ func (c *cluster) starts(job string) int {
 	return len(lines)
 }
 
-// warnsOfAnOlderRestore asks this release's CLI what an older leader would do with a snapshot.
+// warnsOfAnOlderRestore asks this release's CLI what an older leader would do with a snapshot. It
+// warns if that leader cannot plan a restore.
 func (c *cluster) warnsOfAnOlderRestore(program string, snapshot []byte) {
 	c.t.Helper()
 	cmd := exec.Command(program, "snapshot", "restore", "-", "--addr", c.ready().URL())
 	cmd.Stdin = bytes.NewReader(snapshot)
-	if said, _ := cmd.CombinedOutput(); !bytes.Contains(said, []byte("the cluster runs an older release")) {
+	status, _, _, err := c.ready().Exchange(c.t.Context(), http.MethodPost, "/v1/snapshot:plan", nil, snapshot)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if said, _ := cmd.CombinedOutput(); bytes.Contains(said, []byte("the cluster runs an older release")) == (status == http.StatusOK) {
 		c.t.Errorf("snapshot restore says: %s", said)
 	}
 }
