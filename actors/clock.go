@@ -85,6 +85,10 @@ const (
 	// then, a clock that is behind does not count.
 	syncGrace = 10 * time.Minute
 
+	// stepAfter is how long the median must be off by more than max_clock_skew before the time steps. A step
+	// starts work that is not due, or holds all work up, and a time server's error is often over in seconds.
+	stepAfter = 10 * time.Second
+
 	// nearStamp: a clock that is at most this far past the last stamp in the log is taken to be right.
 	nearStamp = time.Minute
 )
@@ -198,21 +202,42 @@ func (d *Dispatcher) setClock(c Clock) {
 }
 
 // followClocks corrects the time toward the median of the members' clocks. It slews a small
-// offset, and steps a large one through the log.
+// offset, and steps a large one through the log once it has lasted.
 func (d *Dispatcher) followClocks() {
-	boot := d.env.Boot()
-	switch off := d.medianOffset(); {
+	boot, off := d.env.Boot(), d.medianOffset()
+	lasted := d.offset.observe(off, d.config.MaxClockSkew, boot)
+	switch {
 	case d.stepping:
 	case d.lastAt.Sub(d.clock.now()) > d.config.MaxClockSkew:
 		d.stepClock(0) // an earlier leader was ahead
 	case off.Abs() > d.config.MaxClockSkew:
 		d.env.Emit(ProbeClockOff)
-		d.stepClock(off)
+		if lasted >= stepAfter || d.env.Knob(KnobStepAtOnce) {
+			d.stepClock(off)
+		}
 	case off.Abs() > skewTolerance && d.clock.corrected(boot):
 		// The slew starts later, so that all copies of the clock agree until then.
 		from := boot + d.config.HeartbeatEvery
 		d.setClock(Clock{Wall: d.clock.At(from), Boot: from, Owed: off})
 	}
+}
+
+// lastingOffset is a large offset of the median, as first seen. The zero value is none.
+type lastingOffset struct {
+	off   time.Duration
+	since time.Duration // by Boot
+}
+
+// observe returns for how long the median has been off by about this much, or 0 if it is within skew.
+func (l *lastingOffset) observe(off, skew, boot time.Duration) time.Duration {
+	switch {
+	case off.Abs() <= skew:
+		*l = lastingOffset{}
+		return 0
+	case l.off == 0 || (off-l.off).Abs() > max(skew, l.off.Abs()/2):
+		*l = lastingOffset{off, boot}
+	}
+	return boot - l.since
 }
 
 // medianOffset returns how far the median is ahead of the time, or 0 if the time lies between the two

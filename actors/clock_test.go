@@ -208,6 +208,39 @@ func TestTheTimeFollowsTheMedianOfAllClocks(t *testing.T) {
 	}
 }
 
+func TestAStepWaitsUntilTheOffsetHasLasted(t *testing.T) {
+	const almost = int(stepAfter/time.Second) - 2
+	type period struct {
+		off   time.Duration
+		beats int
+	}
+	for name, c := range map[string]struct {
+		periods []period
+		steps   int
+	}{
+		"a moment ahead":      {[]period{{time.Hour, almost}, {0, 20}}, 0},
+		"a moment behind":     {[]period{{-time.Hour, almost}, {0, 20}}, 0},
+		"two moments":         {[]period{{time.Hour, almost}, {0, 2}, {time.Hour, almost}, {0, 20}}, 0},
+		"two different jumps": {[]period{{time.Minute, almost}, {24 * time.Hour, almost}, {0, 20}}, 0},
+		"a lasting jump":      {[]period{{time.Hour, almost + 5}}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newTimed(t, map[string]time.Duration{"s2": 0, "s3": 0})
+			k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+			k.lead()
+			for _, p := range append([]period{{0, 3}}, c.periods...) {
+				k.off["s2"], k.off["s3"] = p.off, p.off
+				for range p.beats {
+					k.beats()
+				}
+			}
+			if steps := slices.DeleteFunc(k.decided, func(c *orrerypb.Command) bool { return c.GetSetClock() == nil }); len(steps) != c.steps {
+				t.Errorf("the steps are %v, want %d", steps, c.steps)
+			}
+		})
+	}
+}
+
 // A clock that once matched the cluster's time counts, even if its machine has just booted.
 func TestAClockThatWasRightCountsAgain(t *testing.T) {
 	k := newTimed(t, nil)
@@ -216,7 +249,7 @@ func TestAClockThatWasRightCountsAgain(t *testing.T) {
 	k.lead()
 	for _, ahead := range []time.Duration{0, time.Hour, -time.Hour} {
 		k.wall = k.wall.Add(ahead)
-		for range 5 {
+		for range stepAfter/time.Second + 5 {
 			k.beats()
 		}
 		if off := k.d.clock.now().Sub(k.wall); off.Abs() > skewTolerance {

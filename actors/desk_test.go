@@ -39,6 +39,8 @@ type desk struct {
 	has     map[string]map[string]int64 // resources, by member
 	runAs   map[string]string           // by member
 	machine map[string]string           // boot ids, by member
+	lineage map[string][]uint64         // by member
+	offers  bool                        // members say that they answer them
 }
 
 func (k *desk) Propose(uint64, uint64, []byte)             { panic("the dispatcher proposes through the Proposer") }
@@ -214,7 +216,7 @@ func (k *desk) heartbeat(name string) *orrerypb.Heartbeat {
 		Member: name, Incarnation: k.incarnationOf(name), Term: k.term, Session: k.session[name], Seq: k.seqs[name],
 		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name], KnowsParams: true, Resources: k.has[name], RunAs: k.runAs[name],
 	}
-	h.Inventory = h.GetSession() == 0
+	h.Inventory, h.Lineage, h.AcceptsOffers = h.GetSession() == 0, k.lineage[name], k.offers
 	return h
 }
 

@@ -70,6 +70,7 @@ type Dispatcher struct {
 	clockSet uint64      // index of the entry that last set it
 	lastAt   time.Time   // latest stamp by earlier leaders, unless it was set since
 	stepping bool        // a SetClock is proposed
+	offset   lastingOffset
 	ownClock memberClock // only agreed is used
 
 	// The mirror of the state.
@@ -92,6 +93,7 @@ type Dispatcher struct {
 	bootsRef   uint64            // the pending query about boot ids
 	bootsAsked map[string]string // the boot ids in that query, by member
 
+	offers        offers
 	ready         readySweep
 	unplaced      unplaced
 	retries       []*retry // by execution and slot
@@ -129,7 +131,7 @@ func (d *Dispatcher) Receive(msg any) {
 		d.reset()
 	case ClockSet:
 		if m.Index != d.clockSet {
-			d.clockSet, d.lastAt = m.Index, time.Time{}
+			d.clockSet, d.lastAt, d.offset = m.Index, time.Time{}, lastingOffset{}
 		}
 		d.clock.Clock = m.Clock
 		d.advance()
@@ -144,6 +146,10 @@ func (d *Dispatcher) Receive(msg any) {
 		d.advance()
 	case finishTurn:
 		d.finishes.rest = nil
+	case offerTimer:
+		d.repeatOffers()
+	case *orrerypb.OfferAccepted:
+		d.offerAccepted(m)
 	case *orrerypb.Heartbeat:
 		d.heartbeat(m)
 	case store.Verified:
@@ -217,6 +223,10 @@ func (d *Dispatcher) stale(msg any) bool {
 		return m.term != d.term || d.stopCollect == nil
 	case finishTurn:
 		return m.term != d.term
+	case offerTimer:
+		return m.term != d.term
+	case *orrerypb.OfferAccepted:
+		return d.term == 0 || m.GetTerm() != d.term
 	case OpenRead:
 		return m.Ref != d.openRef
 	case ExecutionsRead:
@@ -260,7 +270,7 @@ func (d *Dispatcher) lead(m LeadershipGained) {
 
 // reset discards all state of a leadership.
 func (d *Dispatcher) reset() {
-	for _, stop := range []func(){d.stopTick, d.stopCollect} {
+	for _, stop := range []func(){d.stopTick, d.stopCollect, d.offers.stop} {
 		if stop != nil {
 			stop()
 		}
@@ -278,6 +288,7 @@ func (d *Dispatcher) reset() {
 		finishes:   finishes{known: make(map[orrery.Fence]bool)},
 		strays:     make(map[orrery.Fence]stray),
 		running:    make(map[orrery.UID]int),
+		offers:     offers{unanswered: make(map[orrery.ExecutionID]int)},
 		ready:      readySweep{placed: make(map[orrery.ExecutionID]bool)},
 		unplaced:   unplaced{checkAt: make(map[orrery.ExecutionID]time.Duration)},
 		edits:      edits{jobs: make(map[string]bool)},
@@ -336,6 +347,7 @@ func (d *Dispatcher) tick() {
 	d.raiseVersion()
 	for _, m := range d.membersByName() {
 		d.driveAll(m)
+		d.recallAbsent(m)
 	}
 	d.finishes.requeue()
 	d.checkRetries()
@@ -357,6 +369,7 @@ func (d *Dispatcher) flush() {
 		d.placeWaiting()
 	}
 	d.capacityFreed = false
+	d.sendOffers()
 	d.readWanted()
 	d.proposeAssigns()
 	d.proposeLosses()

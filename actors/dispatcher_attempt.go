@@ -19,6 +19,7 @@ type attempt struct {
 
 	incarnation uint64 // of the member at assignment
 	cancelling  orrery.Reason
+	offer       time.Duration // that its member must answer before it is sent; 0: none
 
 	// Read from the state after the assignment; nil until then. The job's version is the one
 	// that the execution fired under.
@@ -35,6 +36,11 @@ type attempt struct {
 	maybeLost bool // a Lost may still be applied, so it must be repeated
 	ended     bool // a Finish is pending
 	updated   bool // an edit changed restartable since it fired; UpdateAttempt is sent repeatedly
+
+	orphan   bool          // another machine has its member's name
+	leaseEnd time.Duration // by Boot; of an orphan's machine
+	marked   bool          // as an orphan, in the state
+	marking  bool          // a MarkOrphan is pending
 
 	restartable bool // another start could happen elsewhere
 }
@@ -87,7 +93,10 @@ func (d *Dispatcher) mirror(je store.JobExecution) {
 			continue
 		}
 		a.execution, a.record, a.job = x, je.Record, &je.Definition.Job
-		d.setCost(a, costOfJob(a.job))
+		if slot.GetOrphaned() {
+			a.marked, a.leaseEnd = true, d.member(a.member).deadline
+		}
+		d.setOrphan(a, a.orphan || a.marked)
 		a.restartable = restartable(*a.job, a.id.N)
 		d.running[orrery.UID(x.GetUid())]++
 		if reason := x.GetCancelling(); reason != "" {
@@ -110,9 +119,15 @@ func (d *Dispatcher) assigned(id orrery.AttemptID, fence orrery.Fence, to string
 	m := d.member(to)
 	m.attempts[fence] = a
 	d.setCost(a, processCost)
-	i, _ := slices.BinarySearch(m.unsent, fence)
-	m.unsent = slices.Insert(m.unsent, i, fence)
+	m.enqueue(fence)
 	return a
+}
+
+// enqueue adds an attempt to those that are sent when the member has capacity.
+func (m *member) enqueue(fence orrery.Fence) {
+	if i, found := slices.BinarySearch(m.unsent, fence); !found {
+		m.unsent = slices.Insert(m.unsent, i, fence)
+	}
 }
 
 // setCost sets the capacity that an attempt uses on its member.
@@ -132,6 +147,7 @@ func (d *Dispatcher) drop(fence orrery.Fence) {
 		return
 	}
 	delete(d.attempts, fence)
+	d.endOffer(a)
 	if a.execution != nil {
 		d.forgetRunning(orrery.UID(a.execution.GetUid()))
 	}
@@ -162,7 +178,9 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			if e.GetIncarnation() == 0 {
 				break // it runs elsewhere
 			}
-			d.assigned(id, fence, e.GetMember(), e.GetIncarnation()).own = true
+			a := d.assigned(id, fence, e.GetMember(), e.GetIncarnation())
+			a.own = true
+			d.awaitOffer(a)
 			delete(d.unplaced.checkAt, execution)
 			d.wanted[id.Execution] = true
 		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
@@ -237,9 +255,11 @@ func (d *Dispatcher) drive(a *attempt) {
 	if a.losing || a.ended || a.job == nil || m.unreconciled {
 		return // it is ending, or too little is known yet
 	}
-	switch {
+	switch d.recordOrphan(a); {
 	case a.maybeLost:
 		d.markLost(a, orrery.ReasonSilent)
+	case a.orphan:
+		d.driveOrphan(a)
 	case m.session == 0 && a.unstarted() && d.env.Boot() >= m.deadline:
 		d.markLost(a, orrery.ReasonSilent) // even if the job waits for its member
 	case m.session == 0: // the timeout for silent members decides
@@ -250,6 +270,8 @@ func (d *Dispatcher) drive(a *attempt) {
 		} else {
 			d.sendRun(a, m, nil) // the member refuses, and reports whether it ever started
 		}
+	case a.offer != 0 && m.offers.absent && a.unstarted():
+		d.withdrawOffered(a)
 	case a.cancelling != "":
 		d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(a.cancelling), Incarnation: a.incarnation})
 	case !a.held:
@@ -287,7 +309,12 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 	case !m.knowsParams && d.catalog.Confinement(a.job) != nil: // its scope was defined since, which this member would ignore
 		d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(orrery.ReasonRefused), Incarnation: a.incarnation})
 		return
-	case m.full() || d.exceeds(m, a):
+	case a.offer != 0, a.id.N == 1 && d.offers.unanswered[a.id.Execution] > 0:
+		return
+	case m.full():
+		m.enqueue(a.fence)
+		return
+	case d.exceeds(m, a):
 		return
 	default:
 		a.sent = true
@@ -409,6 +436,7 @@ func (d *Dispatcher) reconcile(m *member) {
 	m.inventory, m.unreconciled = nil, false
 	for _, a := range m.byFence() {
 		d.setHeld(a, held[a.fence])
+		d.checkOrphan(a, m)
 	}
 	d.driveAll(m)
 }
@@ -479,7 +507,7 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 	_, fence := wire.ToAttempt(m.GetAttempt())
 	delete(d.strays, fence)
 	a := d.current(m.GetAttempt(), m.GetMember())
-	if a == nil {
+	if a == nil || !d.speaksFor(a, m.GetIncarnation()) {
 		return
 	}
 	d.env.Emit(ProbeAttemptRefused)

@@ -104,7 +104,7 @@ func (d *Dispatcher) paused(m *member, pauses orrery.Pauses) bool {
 	return true
 }
 
-// eligible reports whether a member has a session that works in both directions, has not just
+// eligible reports whether a member has a session that works in both directions, answers offers, has not just
 // refused an attempt, and has the incarnation whose tags gossip reports.
 func (d *Dispatcher) eligible(m *member) bool {
 	if d.env.Knob(KnobAssignWithoutSession) {
@@ -113,7 +113,7 @@ func (d *Dispatcher) eligible(m *member) bool {
 	now, recent := d.env.Boot(), freshBeats*d.config.HeartbeatEvery
 	heard, refuses := now-m.heardAt < recent, m.refused && now-m.refusedAt < recent
 	hears := now-m.grantSeenAt < recent+d.config.HeartbeatEvery // a grant is confirmed by the next heartbeat
-	return m.confirmed && heard && hears && !refuses && m.known && m.roster.Status != MemberLeft && m.roster.Incarnation == m.incarnation
+	return m.confirmed && heard && hears && !m.offers.absent && !refuses && m.known && m.roster.Status != MemberLeft && m.roster.Incarnation == m.incarnation
 }
 
 // reservation is the capacity that a pending proposal reserves on a member.
@@ -140,6 +140,7 @@ func (d *Dispatcher) reserve(candidates []orrery.Candidate, names []string, cost
 		candidates[i].Running += cost
 		m := d.members[name]
 		m.reserved += cost
+		d.offer(m)
 		incarnation := m.incarnation
 		if d.env.Knob(KnobAssignWithoutSession) {
 			incarnation = m.roster.Incarnation

@@ -26,8 +26,13 @@ type member struct {
 	heardAt     time.Duration // time of the last heartbeat
 	deadline    time.Duration // no lease lasts longer; after that it counts as silent
 
+	lineage        []uint64      // the incarnations that ran on its machine; none: not reported
+	formerDeadline time.Duration // no lease of an earlier incarnation lasts longer
+
 	refused   bool          // it has refused an attempt
 	refusedAt time.Duration // by Boot; when it last did
+
+	offers memberOffers
 
 	checking, next renewal // heartbeats that wait for the current quorum check, and for the next one
 
@@ -208,6 +213,7 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	}
 	m.deadline = max(m.deadline, now+d.lostAfter())
 	m.capacity, m.executors = int(h.GetSlots())*processCost, h.GetExecutors()
+	m.offers.understood = h.GetAcceptsOffers()
 	m.server, m.applyVersion, m.bootID = h.GetServer(), h.GetApplyVersion(), h.GetBoot()
 	d.reported(m, h)
 	m.clock.observe(h, now, d.config.HeartbeatEvery)
@@ -230,9 +236,13 @@ func (d *Dispatcher) open(m *member, h *orrerypb.Heartbeat) {
 		d.sessions++
 		m.session, m.grantSeenAt, m.clock = d.sessions, d.env.Boot(), memberClock{}
 		m.checking, m.next = renewal{}, renewal{} // of another incarnation, by another clock
+		d.resetOffers(m)
 		d.env.Emit(SessionOpened{m.name, h.GetIncarnation(), m.session})
 	}
-	m.incarnation, m.confirmed = h.GetIncarnation(), false
+	if m.incarnation != h.GetIncarnation() {
+		m.formerDeadline = m.deadline
+	}
+	m.incarnation, m.lineage, m.confirmed = h.GetIncarnation(), h.GetLineage(), false
 	m.inventory, m.unreconciled = h.GetHeld(), true
 	if d.mirrored {
 		d.reconcile(m)
@@ -266,7 +276,7 @@ func (d *Dispatcher) deaf(m *member) bool {
 		return false
 	}
 	for _, a := range m.attempts {
-		if !a.held {
+		if !a.held && !a.orphan {
 			return true
 		}
 	}
@@ -376,7 +386,7 @@ func (d *Dispatcher) floor(m *member) orrery.Fence {
 		return floor
 	}
 	for fence, a := range m.attempts {
-		if !a.held {
+		if !a.held && !a.orphan {
 			floor = min(floor, fence)
 		}
 	}
@@ -403,7 +413,7 @@ func (d *Dispatcher) expireSessions() {
 
 // closeSession ends a session. If the member is heard but deaf, only attempts that it never started are
 // lost: the others continue, and their results arrive. Jobs with OnLostWait wait until the member
-// leaves, which ends its processes.
+// leaves, which ends its processes. Orphans are not its own.
 func (d *Dispatcher) closeSession(m *member, heard bool) {
 	reason, left := orrery.ReasonSilent, m.roster.Status == MemberLeft
 	if left {
@@ -413,7 +423,7 @@ func (d *Dispatcher) closeSession(m *member, heard bool) {
 		d.env.Emit(SessionClosed{m.name, m.incarnation, m.session})
 	}
 	for _, a := range m.byFence() {
-		if a.job != nil && (left || a.job.OnLost != orrery.OnLostWait) && !(heard && a.held) {
+		if a.job != nil && !a.orphan && (left || a.job.OnLost != orrery.OnLostWait) && !(heard && a.held) {
 			d.env.Emit(ProbeMemberSilent)
 			d.markLost(a, reason)
 		}

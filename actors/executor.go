@@ -55,6 +55,7 @@ type ExecutorBoot struct {
 	Records      map[string][]byte // ignored: the first release's on-disk records
 	Processes    []ProcessFound    // from its supervisor
 	Former       []uint64          // earlier incarnations for which Processes lists every started, unforgotten process
+	Lineage      []uint64          // the latest incarnations that ran with its data, and this one; nil: it vouches for all
 	Slots        int               // concurrent attempts; 0: no limit
 	Executors    []string          // offered until an Offer; nil: all
 	Server       bool
@@ -64,12 +65,17 @@ type ExecutorBoot struct {
 
 	Resources map[string]int64 // that the member has, besides slots
 	NoParams  bool             // it behaves like a release without parameters and watches
+	NoOffers  bool             // it behaves like a release that answers no offers
 	Watcher   bool             // the member has a Watcher
 
 	RunAs  string            // the users that it runs jobs as, comma-separated; "": the agent's
 	Tags   map[string]string // until the Roster reports others
 	Scoped bool              // as in the last ScopesChanged
 }
+
+// MaxLineage is how many incarnations a member should remember. An attempt of an older one that it has lost
+// is treated as another machine's, which only delays its retry.
+const MaxLineage = 32
 
 // overload is how many times its slots an Executor accepts before it refuses. The Dispatcher
 // respects the slots, but may briefly know too few attempts after a change of leader. More than
@@ -201,6 +207,10 @@ func (x *Executor) Receive(msg any) {
 		x.watching = m.GetHash()
 	case WatchProblems:
 		x.problems = m.ByJob
+	case *orrerypb.OfferAttempts:
+		if m.GetSession() == x.session && x.hasLease() {
+			x.send(&orrerypb.OfferAccepted{Term: x.term, Session: x.session, Member: x.env.Self(), SentNs: m.GetSentNs()})
+		}
 	case *orrerypb.RunAttempt:
 		x.runAttempt(m)
 	case *orrerypb.CancelAttempt:
@@ -248,6 +258,8 @@ func (x *Executor) stale(msg any) bool {
 	case *orrerypb.CancelAttempt:
 		return m.GetTerm() != x.term || m.GetAttempt().GetFence() == 0
 	case *orrerypb.UpdateAttempt:
+		return m.GetTerm() != x.term
+	case *orrerypb.OfferAttempts:
 		return m.GetTerm() != x.term
 	}
 	return false
@@ -317,12 +329,13 @@ func (x *Executor) heartbeat() {
 		Watching:      x.watching,
 		WatchProblems: x.problems,
 		RunAs:         x.boot.RunAs,
+		AcceptsOffers: !x.boot.NoOffers,
 	}
 	if x.draining {
 		h.Executors = noExecutor
 	}
 	if !x.hasLease() {
-		h.Session, h.Inventory, h.Held = 0, true, x.inventory()
+		h.Session, h.Inventory, h.Held, h.Lineage = 0, true, x.inventory(), x.boot.Lineage
 	}
 	x.send(h)
 }

@@ -124,6 +124,15 @@ func (e jobEdit) backfill(request *orrerypb.BackfillRequest) (*orrerypb.Command_
 	return &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: command}}}, nil
 }
 
+// rerunEarly returns the command that repeats the job's early runs.
+func (e jobEdit) rerunEarly(request *orrerypb.JobRequest) (command *orrerypb.Command_RerunEarly, err error) {
+	rerun := &orrerypb.RerunEarly{Job: request.GetName()}
+	if e.Definition != nil { // otherwise Apply reports what happened to the job
+		rerun, err = store.PlanRerun(e.Definition, e.State, e.at)
+	}
+	return &orrerypb.Command_RerunEarly{RerunEarly: rerun}, err
+}
+
 // settle decides the due times of the current version, so that an edit does not lose them.
 // While the scheduler or the job is paused nothing fires.
 //

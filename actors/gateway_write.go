@@ -95,6 +95,8 @@ func jobWanted(r *orrerypb.Request) (name string, wanted bool) {
 		return b.Backfill.GetName(), true
 	case *orrerypb.Request_ClearHistory:
 		return b.ClearHistory.GetName(), true
+	case *orrerypb.Request_RerunEarly:
+		return b.RerunEarly.GetName(), true
 	case *orrerypb.Request_Book:
 		return b.Book.GetName(), true
 	case *orrerypb.Request_Ping:
@@ -148,6 +150,9 @@ func (g *Gateway) jobRead(m JobRead) {
 		command.Body, err = edit.toggle(b.Toggle)
 	case *orrerypb.Request_Backfill:
 		command.Body, err = edit.backfill(b.Backfill)
+	case *orrerypb.Request_RerunEarly:
+		command.Body, err = edit.rerunEarly(b.RerunEarly)
+		err = cmp.Or(err, g.checkRaised(command, m.Version))
 	case *orrerypb.Request_Book:
 		command.Body, err = edit.book(b.Book, r.body.GetRequestId(), g.env)
 	case *orrerypb.Request_Ping:

@@ -33,9 +33,13 @@ const (
 	KnobPlaceOnPausedMember   = "place-on-paused-member"
 	KnobIgnoreScope           = "ignore-scope"
 	KnobStartOutsideScope     = "start-outside-scope"
+	KnobTrustSuccessor        = "trust-successor"
+	KnobStepAtOnce            = "step-at-once"
+	KnobSendWithoutOffer      = "send-without-offer"
 
 	KnobForgetDue                   = "forget-due"
 	KnobForgetSlow                  = "forget-slow"
+	KnobFireAgain                   = "fire-again"
 	KnobFireEarly                   = "fire-early"
 	KnobIgnoreCalendarEdit          = "ignore-calendar-edit"
 	KnobBookInPause                 = "book-in-pause"
@@ -71,6 +75,9 @@ var Knobs = append(orrery.Knobs{
 	{Name: KnobIgnoreTags, Component: "Dispatcher", Breaks: "the dispatcher chooses members regardless of their tags"},
 	{Name: KnobNeverRedeliver, Component: "Dispatcher", Breaks: "the dispatcher never repeats an order to an executor"},
 	{Name: KnobAssignWithoutSession, Component: "Dispatcher", Breaks: "the dispatcher places attempts on members that gossip calls alive"},
+	{Name: KnobTrustSuccessor, Component: "lease", Breaks: "the dispatcher declares attempts lost as soon as another machine has taken their member's name"},
+	{Name: KnobStepAtOnce, Component: "Dispatcher", Breaks: "the cluster's time follows a jump of the members' clocks at once"},
+	{Name: KnobSendWithoutOffer, Component: "Dispatcher", Breaks: "the dispatcher sends an attempt to a member that has not answered since it was chosen"},
 	{Name: KnobGrantWithoutQuorum, Component: "lease", Breaks: "the dispatcher renews leases without checking that it still leads"},
 	{Name: KnobWaitForEver, Component: "Dispatcher", Breaks: "the dispatcher lets a due time wait for a member forever"},
 	{Name: KnobMissAtOnce, Component: "Dispatcher", Breaks: "the dispatcher counts a due time as missed if no member is found by the next tick"},
@@ -90,6 +97,7 @@ var Knobs = append(orrery.Knobs{
 
 	{Name: KnobForgetDue, Component: "Scheduler", Breaks: "the scheduler advances a job to its next due time without firing"},
 	{Name: KnobForgetSlow, Component: "Scheduler", Breaks: "the scheduler never reports executions that take too long"},
+	{Name: KnobFireAgain, Component: "Scheduler", Breaks: "after the time steps back, the scheduler returns to due times that have fired"},
 	{Name: KnobFireEarly, Component: "Scheduler", Breaks: "the scheduler fires a due time a minute before it comes"},
 	{Name: KnobIgnoreCalendarEdit, Component: "Scheduler", Breaks: "jobs keep their next due time when a calendar is edited"},
 	{Name: KnobFireInPause, Component: "Scheduler", Breaks: "the scheduler ignores pauses of jobs"},

@@ -522,7 +522,7 @@ func Kinds() []any {
 		comparerWake{}, ChooseState{}, Rebuilt{}, Compared{}, (*orrerypb.AskHash)(nil), (*orrerypb.HashKnown)(nil),
 
 		// Their timers.
-		beat{}, chainWake{}, collected{}, dispatcherTick{}, finishTurn{}, gatewayAgain{}, gatewayOverdue{}, janitorWake{}, notifierWake{},
+		beat{}, chainWake{}, collected{}, dispatcherTick{}, finishTurn{}, offerTimer{}, gatewayAgain{}, gatewayOverdue{}, janitorWake{}, notifierWake{},
 		proposeOverdue{}, rosterAsk{}, schedulerWake{},
 
 		// From their ports.
@@ -534,12 +534,13 @@ func Kinds() []any {
 		(*orrerypb.AskLeader)(nil), (*orrerypb.RunAttempt)(nil), (*orrerypb.AttemptStarted)(nil), (*orrerypb.AttemptRefused)(nil),
 		(*orrerypb.CancelAttempt)(nil), (*orrerypb.UpdateAttempt)(nil), (*orrerypb.AttemptDone)(nil), (*orrerypb.AttemptDoneAck)(nil),
 		(*orrerypb.ClientRequest)(nil), (*orrerypb.ClientReply)(nil), (*orrerypb.Watches)(nil),
+		(*orrerypb.OfferAttempts)(nil), (*orrerypb.OfferAccepted)(nil),
 
 		// Emitted events.
 		(*orrerypb.Event)(nil), Probe(""), StateHash{}, SnapshotRefused{}, Drained{}, ScopesChanged{}, AttemptBegun{}, AttemptEnded{}, ScheduleUnreadable{}, PauseUnreadable{},
 		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, NotificationDropped{},
 
 		// Handlers of proposals.
-		assignsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{},
+		assignsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{}, markProposed{},
 	}, watcherKinds()...)
 }

@@ -34,6 +34,8 @@ const (
 	ProbeMemberPaused     Probe = "dispatcher-member-paused"
 	ProbeMemberSilent     Probe = "dispatcher-member-silent"
 	ProbeMemberDeaf       Probe = "dispatcher-member-deaf"
+	ProbeOrphan           Probe = "dispatcher-orphan"
+	ProbeOfferUnanswered  Probe = "dispatcher-offer-unanswered"
 	ProbeMemberRestarted  Probe = "dispatcher-member-restarted"
 	ProbeAttemptRepeated  Probe = "dispatcher-attempt-repeated"
 	ProbeAttemptRefused   Probe = "dispatcher-attempt-refused"
@@ -149,6 +151,8 @@ var Probes = orrery.Probes{
 	{Name: string(ProbeKeptSeveral), Component: "Dispatcher", Marks: "several things are kept for a run that has waited an hour"},
 	{Name: string(ProbeMemberPaused), Component: "Dispatcher", Marks: "a member gets no work because it is in a pause"},
 	{Name: string(ProbeMemberSilent), Component: "Dispatcher", Marks: "a member was silent for lost_after, and one of its attempts is declared lost"},
+	{Name: string(ProbeOrphan), Component: "Dispatcher", Marks: "another machine took the name of a member that may still run an attempt"},
+	{Name: string(ProbeOfferUnanswered), Component: "Dispatcher", Marks: "a member did not answer an offer, and gets no work until it does"},
 	{Name: string(ProbeMemberDeaf), Component: "Dispatcher", Marks: "a member sends heartbeats but receives no grants"},
 	{Name: string(ProbeMemberRestarted), Component: "Dispatcher", Marks: "a member came back and knows nothing of an attempt"},
 	{Name: string(ProbeAttemptRepeated), Component: "Dispatcher", Marks: "a RunAttempt got no answer and is repeated"},

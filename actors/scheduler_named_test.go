@@ -206,8 +206,8 @@ func TestEditsSurviveAStepBackOfTheClock(t *testing.T) {
 		w.do(putHolidays(3))
 		w.stepClock(-48 * time.Hour)
 		w.seen = len(w.effects)
-		w.until("4 12:00")
-		w.want("a 4 08:00")
+		w.until("5 12:00")
+		w.want("a 5 08:00") // the third is a holiday, and the fourth has fired early
 	})
 	t.Run("of a job that was written while it was ahead", func(t *testing.T) {
 		w := newWeek(t)

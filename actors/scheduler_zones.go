@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -28,7 +29,8 @@ func (s *Scheduler) follow(m NextDuesRead) {
 	var moved []*orrerypb.MovedDue
 	now := s.clock.now()
 	for _, job := range m.Jobs {
-		if next := s.movedDue(job, now); !next.Equal(job.Head) || job.State.GetPausedBy() != "" { // its pause may end at another time
+		paused, early := job.State.GetPausedBy() != "", job.Last.Sub(now) > s.ahead // its pause may end at another time; Apply notes early runs
+		if next := s.movedDue(job, now); !next.Equal(job.Head) || paused || early {
 			moved = append(moved, movedTo(job.Definition, job.Head, next))
 		}
 	}
@@ -54,9 +56,22 @@ func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
 		return head
 	case job.Last.Sub(now) > s.ahead:
 		s.env.Emit(ProbeClockBarredDues)
-		return job.Schedule.Reaching(now).Next(now)
+		return s.firstUnfired(job, now)
 	case head.IsZero(), head.After(now) && written.Sub(now) > s.ahead: // it was written by a clock that was ahead
 		return job.Schedule.Reaching(now).Next(later(now, job.Last))
 	}
 	return schedule.Follow(head, job.Last, written, job.Moved)
+}
+
+// maxPassed is how many due times that have fired a head passes at once. Apply passes over the rest as they come.
+const maxPassed = 64
+
+// firstUnfired returns a job's first due time after now that has not fired yet.
+func (s *Scheduler) firstUnfired(job store.NextDue, now time.Time) time.Time {
+	schedule := job.Schedule.Reaching(now)
+	next := schedule.Next(now)
+	for n := 0; n < maxPassed && store.HasFired(job.State, wire.Nanos(next)) && !s.env.Knob(KnobFireAgain); n++ {
+		next = schedule.Next(next)
+	}
+	return next
 }

@@ -329,6 +329,7 @@ func interested(e *orrerypb.Event) []string {
 var interests = map[string][]string{
 	store.EventJobPut:              {SchedulerName, DispatcherName},
 	store.EventJobEnabled:          {SchedulerName},
+	store.EventDueAgain:            {SchedulerName},
 	store.EventUnpaused:            {SchedulerName},
 	store.EventConfigSet:           {SchedulerName, DispatcherName},
 	store.EventVersionRaised:       {DispatcherName},

@@ -162,6 +162,8 @@ var kinds = []kind{
 	{number: 15, message: (*orrerypb.Watches)(nil), actors: []string{"executor"}},
 	{number: 16, message: (*orrerypb.AskHash)(nil), actors: []string{"comparer"}},
 	{number: 17, message: (*orrerypb.HashKnown)(nil), actors: []string{"comparer"}},
+	{number: 18, message: (*orrerypb.OfferAttempts)(nil), actors: []string{"executor"}},
+	{number: 19, message: (*orrerypb.OfferAccepted)(nil), actors: []string{"dispatcher"}},
 }
 
 var kindOf, kindByNumber = indexKinds()

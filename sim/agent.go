@@ -27,6 +27,7 @@ type modelAgent struct {
 	disk        *disk.Disk
 	release     uint32
 	incarnation uint64
+	lineage     []uint64 // the incarnations on its disk
 	lane        *lane
 	host        *host
 	raft        *raft.Node   // servers only
@@ -51,16 +52,19 @@ func (l *modelAgent) start(model model) {
 		Supervisor: m.supervisor, Membership: nil, Notify: notifyPort{l},
 		Executor: actors.ExecutorBoot{
 			Processes: m.supervisor.Found(), Former: m.supervisor.Former(l.incarnation), Slots: m.slots, Executors: []string{"shell", "http"}, Server: m.server,
-			Resources: m.resources, RunAs: m.runAs, NoParams: l.release < store.Version,
+			Resources: m.resources, RunAs: m.runAs, NoParams: !store.KnowsScopes(l.release), NoOffers: l.release < store.Version,
 			ApplyVersion: l.release, Start: fmt.Sprintf("%s/%d", m.name, m.powerOns),
 		},
 		Roster: actors.RosterBoot{Member: l.gossipMember()},
+	}
+	if l.release == store.Version {
+		ports.Executor.Lineage = l.lineage
 	}
 	l.gossip = gossip.New(gossipHost{l}, w.stream("gossip/"+m.name), gossip.Config{
 		Self: m.identity(), Incarnation: l.incarnation, Server: m.server, Tags: m.gossipTags(), Join: w.scenario.Members.Names(),
 	})
 	ports.Membership = l.gossip
-	if l.release == store.Version && w.scenario.UsesTriggers() {
+	if store.KnowsScopes(l.release) && w.scenario.UsesTriggers() {
 		ports.Sources = sourcesPort{l, map[uint64]*subscription{}}
 	}
 	if m.server {
@@ -157,6 +161,7 @@ func (l *modelAgent) receive(from string, tag byte, body []byte) {
 	case frameGossip:
 		if l.isNamesake(from) {
 			l.gossip.ReceiveOfNamesake(from, body)
+			l.member.world.claimName(l.member.world.named[from])
 			return
 		}
 		l.gossip.Receive(from, body)

@@ -28,6 +28,7 @@ const (
 	probeEndedUnwatched = "process-ended-unwatched"
 	probeOtherSecret    = "secrets-mixed"
 	probeNamesake       = "namesake-spoke"
+	probeReplaced       = "name-given-away"
 )
 
 var ownProbes = orrery.Probes{
@@ -47,6 +48,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeOutlivedAgent, Component: "supervisor", Marks: "a process kept running while the agent was down"},
 	{Name: probeEndedUnwatched, Component: "supervisor", Marks: "a process ended while the agent was down"},
 	{Name: probeOtherSecret, Component: "network", Marks: "a member received a frame from one with a different secret"},
+	{Name: probeReplaced, Component: "agent", Marks: "gossip gave the name of a member to another machine"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
 

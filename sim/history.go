@@ -121,7 +121,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		Params: p.Run.GetParams().GetPlain(), Started: w.now, Ended: -1,
 	}
 	users := m.runAs // as in the real supervisor; that of an older release knows no scopes
-	if m.release == store.Version {
+	if store.KnowsScopes(m.release) {
 		users, _ = wire.ToConfinement(p.Run.GetConfinement()).RunAs(m.runAs)
 	}
 	note.User, _, _ = strings.Cut(cmp.Or(p.Run.GetExecutorConfig()["su"], users), ",")

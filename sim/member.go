@@ -1,16 +1,13 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/disk"
 	"github.com/orrery-scheduler/orrery/sim/process"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -43,11 +40,12 @@ type member struct {
 	onResume      []func()          // called when it resumes
 	machine       Machine
 	supervisor    *process.Supervisor
-	powerOns      int   // how often the machine was switched on
-	power         *lane // of the supervisor; dies only with the power
-	agent         Agent // the last one if the member is down; nil before the first
-	lane          *lane // of the agent
-	secret        int   // of the agent, counted like World.secret
+	processHost   *processHost // of the supervisor
+	powerOns      int          // how often the machine was switched on
+	power         *lane        // of the supervisor; dies only with the power
+	agent         Agent        // the last one if the member is down; nil before the first
+	lane          *lane        // of the agent
+	secret        int          // of the agent, counted like World.secret
 	chance        *rand.Rand
 	startGen      int                  // counts starts and ends of agents; a change cancels a start in progress
 	starting      bool                 // an agent is starting
@@ -120,7 +118,8 @@ func (m *member) powerOn() {
 	m.powerOns++
 	m.power = &lane{world: m.world, clock: &m.clock, onReady: func() {}}
 	if m.supervisor == nil {
-		m.supervisor = process.New(processHost{m}, m.world.stream("process/"+m.name), m.world.processPlan)
+		m.processHost = &processHost{member: m}
+		m.supervisor = process.New(m.processHost, m.world.stream("process/"+m.name), m.world.processPlan)
 	}
 }
 
@@ -309,97 +308,38 @@ func (m *member) resume() {
 }
 
 // processHost is the supervisor's access to its machine.
-type processHost struct{ *member }
+type processHost struct {
+	*member
+	abandoned *abandoned // nil: the machine is still the member's
+}
 
-func (h processHost) Boot() time.Duration { return h.boot() }
-func (h processHost) Wall() time.Time     { return h.wall() }
+func (h *processHost) Wall() time.Time { return h.wall() }
 
-func (h processHost) After(d time.Duration, f func()) func() { return h.power.after(d, f) }
+func (h *processHost) Boot() time.Duration {
+	if h.abandoned != nil {
+		return h.clock.bootTime(h.world.now) - h.abandoned.booted
+	}
+	return h.boot()
+}
 
-func (h processHost) Deliver(msg any) {
-	if h.up() {
+func (h *processHost) After(d time.Duration, f func()) func() {
+	if h.abandoned != nil {
+		return h.abandoned.power.after(d, f)
+	}
+	return h.power.after(d, f)
+}
+
+func (h *processHost) Deliver(msg any) {
+	if h.up() && h.abandoned == nil {
 		h.agent.Supervised(msg)
 	}
 }
 
-func (h processHost) Started(p *process.Process) { h.world.processStarted(h.member, p) }
-func (h processHost) Ended(p *process.Process)   { h.world.processEnded(h.member, p) }
-
-// namesakePrefix is the prefix of the network name of a machine whose agent uses the name of a member.
-const namesakePrefix = "another-"
-
-// namesake returns another machine with an empty disk, whose agent uses the member's name. It
-// is not part of the cluster: it runs no jobs and no promise applies to it.
-func (w *World) namesake(of *member) *member {
-	if m := w.named[namesakePrefix+of.name]; m != nil {
-		return m
-	}
-	m := w.newMember(namesakePrefix + of.name)
-	m.namesakeOf, m.tags, m.release = of.name, of.tags, of.release
-	if err := m.setUp(); err != nil {
-		panic("sim: " + err.Error())
-	}
-	w.namesakes = append(w.namesakes, m)
-	return m
-}
-
-// identity returns the name that the member's agent uses.
-func (m *member) identity() string { return cmp.Or(m.namesakeOf, m.name) }
-
-// removeNamesake removes the machine of a namesake.
-func (m *member) removeNamesake() {
-	m.kill(true)
-	m.machine.PowerLoss()
-}
-
-func (w *World) endNamesakes() {
-	for _, m := range w.namesakes {
-		m.removeNamesake()
+func (h *processHost) Started(p *process.Process) {
+	h.world.processStarted(h.member, p)
+	if all := h.world.history.Processes; h.abandoned != nil {
+		all[len(all)-1].Abandoned = h.abandoned.at
 	}
 }
 
-// gossipRecovery is how long gossip may take to see a member as alive again after a fault.
-const gossipRecovery = 30 * time.Second
-
-// nameIsFree reports whether real gossip may consider a member failed or left, so that the next machine that asks for its
-// name gets it. That machine is then a replacement, not a namesake. The model's gossip never reassigns a name.
-func (w *World) nameIsFree(name string) bool {
-	harmless := []scenario.Verb{scenario.Namesake, scenario.Skew, scenario.Jump, scenario.Drift, scenario.Duplicate, scenario.TransferLeader}
-	return w.overAPI && slices.ContainsFunc(w.history.Faults, func(f promise.Fault) bool {
-		hits := len(f.Members) == 0 || slices.Contains(f.Members, name)
-		return hits && (f.To < 0 || w.now < f.To+gossipRecovery) && !slices.Contains(harmless, scenario.Verb(f.Verb))
-	})
-}
-
-// dismissNamesakes removes the namesakes that could replace their members.
-func (w *World) dismissNamesakes() {
-	for _, m := range w.namesakes {
-		if w.nameIsFree(m.namesakeOf) {
-			m.removeNamesake()
-		}
-	}
-}
-
-// isNamesake reports whether an endpoint uses the name of another member.
-func (l *modelAgent) isNamesake(endpoint string) bool {
-	sender := l.member.world.named[endpoint]
-	return sender != nil && sender.namesakeOf != ""
-}
-
-// accepts reports whether the member accepts an envelope from an endpoint. Gossip decides which
-// machine owns a name.
-func (l *modelAgent) accepts(endpoint string, e *orrerypb.Envelope) bool {
-	w := l.member.world
-	if l.isNamesake(endpoint) {
-		w.probe(probeNamesake)
-	}
-	if !w.knobs[knobHearNamesake] {
-		return !l.isNamesake(endpoint)
-	}
-	if l.newest == nil {
-		l.newest = map[string]uint64{}
-	}
-	name, life := e.GetFromMember(), e.GetFromIncarnation()
-	l.newest[name] = max(life, l.newest[name])
-	return life == l.newest[name]
-}
+func (h *processHost) Ended(p *process.Process) { h.world.processEnded(h.member, p) }

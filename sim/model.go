@@ -1,7 +1,8 @@
 package sim
 
 import (
-	"strconv"
+	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -76,10 +77,12 @@ type modelMachine struct {
 	member      *member
 	disk        *disk.Disk
 	incarnation uint64      // of the next agent
+	lineage     []uint64    // the latest ones, with that one
+	after       uint64      // the first incarnation is higher
 	agent       *modelAgent // the last one; nil before the first
 }
 
-// incarnationKey is the disk key for a member's last incarnation.
+// incarnationKey is the disk key for a member's latest incarnations.
 const incarnationKey = "agent/incarnation"
 
 // Boot chooses the incarnation of the next agent. It is higher than the last one: the clock
@@ -93,14 +96,15 @@ func (m *modelMachine) Boot(done func(err string)) {
 		done(key + " is damaged on the disk")
 		return
 	}
-	incarnation := uint64(m.member.wall().Unix())
+	var lineage []uint64
 	for _, r := range m.disk.Records(incarnationKey) {
-		if last, err := strconv.ParseUint(string(r.Value), 10, 64); err == nil {
-			incarnation = max(incarnation, last+1)
-		}
+		_ = json.Unmarshal(r.Value, &lineage) // written below, and checked by the disk
 	}
-	m.disk.Write([]disk.Record{{Key: incarnationKey, Value: strconv.AppendUint(nil, incarnation, 10)}}, func(err string) {
-		m.incarnation = incarnation
+	incarnation := max(uint64(m.member.wall().Unix()), slices.Max(append([]uint64{m.after}, lineage...))+1)
+	lineage = append(lineage[max(0, len(lineage)-actors.MaxLineage+1):], incarnation)
+	value, _ := json.Marshal(lineage) // numbers cannot fail
+	m.disk.Write([]disk.Record{{Key: incarnationKey, Value: value}}, func(err string) {
+		m.incarnation, m.lineage = incarnation, lineage
 		done(err)
 	})
 }
@@ -111,6 +115,7 @@ func (m *modelMachine) Begin(p *Process, release uint32) Agent {
 	w.net.Up(name)
 	w.note(Noted, name, "", nil, "started, incarnation %d", m.incarnation)
 	m.agent = newModelAgent(m.member, m.disk, p, release, m.incarnation)
+	m.agent.lineage = m.lineage
 	m.member.agent = m.agent // starting actors need it
 	m.agent.start(m.model)
 	return m.agent

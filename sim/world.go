@@ -53,8 +53,9 @@ type World struct {
 	clients []*client
 	nemesis *nemesis
 
-	secret    int       // number of the cluster secret for new agents, from 0
-	namesakes []*member // machines whose agents use a member's name
+	secret    int          // number of the cluster secret for new agents, from 0
+	namesakes []*member    // machines whose agents use a member's name
+	abandoned []*abandoned // machines that have lost theirs
 
 	trace   *trace
 	history *promise.History

@@ -104,6 +104,10 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.repair(body.Repair, command.RequestId)
 	case *orrerypb.Command_Ping:
 		answer = c.ping(body.Ping)
+	case *orrerypb.Command_MarkOrphan:
+		answer = c.markOrphan(body.MarkOrphan)
+	case *orrerypb.Command_RerunEarly:
+		answer = c.rerunEarly(body.RerunEarly, command.RequestId)
 	case *orrerypb.Command_CheckFinish:
 		answer = c.checkFinish(body.CheckFinish)
 	default:

@@ -116,7 +116,7 @@ func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
 	slot := x.Slots[i]
 	x.Reason = ""
 	slot.N++
-	slot.State = uint32(orrery.StateRunning)
+	slot.State, slot.Orphaned = uint32(orrery.StateRunning), false
 	slot.Member, slot.Incarnation, slot.Fence = place.Member, place.Incarnation, c.nextFence(slot)
 	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = 0, 0, 0
 	attempt := &orrerypb.AttemptRecord{N: slot.N, Member: slot.Member, Fence: slot.Fence, AssignedNs: c.at}
@@ -249,12 +249,18 @@ func (c *transaction) lost(command *orrerypb.Lost) *orrerypb.Answer {
 		if item.Reason == string(orrery.ReasonSilent) && x.def.Job.OnLost == orrery.OnLostWait {
 			continue // the job waits for its member, however long it takes
 		}
-		attempt.EndedNs, attempt.Outcome, attempt.Reason = c.at, uint32(orrery.OutcomeLost), item.Reason
-		c.emitAttempt(x, i, attempt, &orrerypb.Event{Kind: EventAttemptLost, Incarnation: x.Slots[i].Incarnation})
-		c.afterAttempt(x, i, orrery.OutcomeLost)
+		c.lose(x, i, item.Reason)
 		answer.Changed = true
 	}
 	return answer
+}
+
+// lose declares the running attempt of a slot lost.
+func (c *transaction) lose(x *execution, i int, reason string) {
+	a := lastAttempt(x.Slots[i])
+	a.EndedNs, a.Outcome, a.Reason = c.at, uint32(orrery.OutcomeLost), reason
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptLost, Incarnation: x.Slots[i].Incarnation})
+	c.afterAttempt(x, i, orrery.OutcomeLost)
 }
 
 // afterAttempt decides what follows an attempt: a retry, or the end of its slot.
@@ -336,6 +342,9 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 	}
 	answer := &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id}
 	answer.Changed = c.stopAttempts(x, reason)
+	if reason == orrery.ReasonUser && c.giveUpOrphans(x) {
+		answer.Changed = true
+	}
 	return answer
 }
 
@@ -383,6 +392,9 @@ func closeBackoffs(x *execution, outcome orrery.Outcome) {
 
 // An attempt that certainly never started is withdrawn: it uses no retry, is not recorded, and
 // its slot is placed again.
+
+// Withdraws reports whether a state of that version can do so.
+func Withdraws(version uint32) bool { return version >= versionWithdrawn }
 
 // neverStarted reports whether a lost attempt certainly never started. One from a restored
 // backup may have, whatever its member says: its result may be in the replaced state.

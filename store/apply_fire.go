@@ -82,6 +82,8 @@ func decides(d *orrerypb.Decision) bool { return d.GetDueNs() != 0 }
 // decide applies a decision: it records skips, creates executions and moves the head. Due times
 // are decided nowhere else.
 func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.Place) {
+	c.beginDecision(j)
+	previous := max(j.LastDecidedNs, d.SkippedToNs)
 	j.LastDecidedNs = max(j.LastDecidedNs, lastOf(d))
 	c.setHead(j, d.NextNs)
 	c.saveJob(j)
@@ -89,15 +91,22 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 		Kind: EventDecided, DueNs: d.DueNs, NextNs: d.NextNs,
 		SkippedToNs: d.SkippedToNs, Reason: d.SkippedReason, Name: d.SkippedPause, Count: uint64(len(d.Fires)),
 	})
-	if d.SkippedToNs != 0 {
+	if skipsFired(j, d) {
+		c.emitJob(j, &orrerypb.Event{Kind: EventPassedOver, DueNs: d.SkippedFromNs, SkippedToNs: d.SkippedToNs, Reason: d.SkippedReason})
+	} else if d.SkippedToNs != 0 {
 		c.recordSkipped(j, d)
 		c.checkSoon(j, 0)
 	}
 	for _, fire := range d.Fires {
-		x := c.newExecution(j, orrery.CauseScheduled)
-		if fire.CatchUp {
-			x.Cause = uint32(orrery.CauseCatchUp)
+		cause, isNew := orrery.CauseScheduled, c.takeFire(j, previous, fire.DueNs)
+		if previous = fire.DueNs; fire.CatchUp {
+			cause = orrery.CauseCatchUp
 		}
+		if !isNew {
+			c.emitJob(j, &orrerypb.Event{Kind: EventPassedOver, DueNs: fire.DueNs, Cause: uint32(cause)})
+			continue
+		}
+		x := c.newExecution(j, cause)
 		x.DueNs, x.Date = fire.DueNs, c.dated(fire.Date)
 		if c.tooLate(x) && !x.Elsewhere {
 			c.emitCreated(x)

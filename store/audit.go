@@ -25,6 +25,7 @@ const (
 	ActionDisableJob      = "disable_job"
 	ActionRunJob          = "run_job"
 	ActionBackfillJob     = "backfill_job"
+	ActionRerunEarly      = "rerun_early"
 	ActionCancelBackfill  = "cancel_backfill"
 	ActionClearHistory    = "clear_history"
 	ActionCancelExecution = "cancel_execution"
@@ -130,6 +131,8 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 		return &orrerypb.AuditRecord{Action: ActionBackfillJob, Job: body.StartBackfill.Jobs[0].Job, Version: answer.Version, Execution: answer.Execution, About: about}
 	case *orrerypb.Command_CancelBackfill:
 		return &orrerypb.AuditRecord{Action: ActionCancelBackfill, Job: loadBackfill(c.t, answer.Execution).Jobs[0].Name, Execution: answer.Execution}
+	case *orrerypb.Command_RerunEarly:
+		return &orrerypb.AuditRecord{Action: ActionRerunEarly, Job: body.RerunEarly.Job, Version: answer.Version, Execution: answer.Execution}
 	case *orrerypb.Command_ClearHistory:
 		return &orrerypb.AuditRecord{Action: ActionClearHistory, Job: body.ClearHistory.Job, Version: answer.Version}
 	case *orrerypb.Command_Cancel:

@@ -19,6 +19,7 @@ type jobIndex struct {
 	failing       btree.Set[uint64] // the last run failed or was lost
 	maybeUnplaced btree.Set[uint64] // the latest due time may have found no member
 	strayPinged   btree.Set[uint64] // a run elsewhere was reported while members ran the job
+	early         btree.Set[uint64] // it has early runs, or had them a day ago
 	known         map[uint64]*known // filled by searches; missing ones are looked up
 	streaks       streaks
 
@@ -32,6 +33,7 @@ func (f *jobIndex) update(j *orrerypb.JobState) {
 	setMembership(&f.failing, j.Uid, isFailure(j.LastOutcome) && !j.Deleted)
 	setMembership(&f.maybeUnplaced, j.Uid, (j.Open > 0 || j.LastSkipNs > max(j.LastSuccessNs, j.LastErrorNs)) && !j.Deleted)
 	setMembership(&f.strayPinged, j.Uid, j.StrayPingNs != 0 && !j.Deleted)
+	setMembership(&f.early, j.Uid, len(j.Early) > 0 && !j.Deleted)
 	if !isFailure(j.LastOutcome) || j.Deleted {
 		delete(f.streaks.of, j.Uid)
 	}
@@ -425,7 +427,7 @@ func (s *State) Spans(j *orrerypb.JobState) (succeeded, failed *orrerypb.Spans) 
 	return succeeded, failed
 }
 
-// keepSpan records how long an attempt ran, by its member's clock. Lost and cancelled attempts
+// keepSpan records how long an attempt ran, by its member's monotonic clock. Lost and cancelled attempts
 // are ignored: they do not predict the next.
 func (c *transaction) keepSpan(x *execution, how orrery.Outcome, result *orrerypb.Result) {
 	stopped := x.Cancelling != "" && stoppedOutcome(x.Cancelling) == orrery.OutcomeCancelled

@@ -65,6 +65,12 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	c.setSkipsApart(j)
 	x.Outcome, x.Reason = uint32(outcome), string(reason)
 	x.ClosedNs, x.ClosedIndex, x.Ready = c.at, c.s.index, false
+	if c.raisedTo(versionTook) {
+		x.TookNs = took(x.ExecutionRecord)
+	}
+	if outcome == orrery.OutcomeSkipped {
+		c.unfire(j, x)
+	}
 	c.countFailures(j, x)
 	c.endBooking(j, x)
 	switch {
@@ -95,6 +101,21 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	c.releaseVersion(j, x.JobVersion)
 	c.release(j)
 	c.reviewBackfill(x.Backfill)
+}
+
+// took returns the run time of a closed execution: that of its longest slot, or 0 if none ran. An attempt counts
+// by its member's monotonic clock, and earlier ones with their back-offs by the leaders' stamps.
+func took(x *orrerypb.ExecutionRecord) (longest int64) {
+	for _, slot := range x.Slots {
+		if last := lastAttempt(slot); last != nil {
+			ran := last.EndedNs - last.AssignedNs
+			if result := last.Result; result.GetStartedNs() != 0 && result.FinishedNs != 0 {
+				ran = result.FinishedNs - result.StartedNs
+			}
+			longest = max(longest, ran+max(0, last.AssignedNs-slot.Attempts[0].AssignedNs))
+		}
+	}
+	return longest
 }
 
 // count adds an end to the counters of a job. Skips do not count, as the job did not run.

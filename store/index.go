@@ -41,6 +41,9 @@ func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 		keys = append(keys, indexKey{key: readyKey(TurnOf(x.Rank, orrery.ExecutionID(x.Id)))})
 	case runs(x):
 		keys = append(keys, indexKey{key: assignedKey(x.Id)})
+		if hasOrphan(x) {
+			keys = append(keys, indexKey{key: orphanSpace + number(x.Id)})
+		}
 	}
 	return appendTimers(appendUses(keys, x, def), x, def)
 }
@@ -300,7 +303,7 @@ func (s *State) NextDues(after orrery.UID, limit int) (found []NextDue, last orr
 
 func (s *State) nextDue(t *tx, j *orrerypb.JobState) NextDue {
 	d := NextDue{Definition: s.scheduled(t, j.Uid, j.Version), Head: wire.Time(j.NextNs), Last: wire.Time(j.LastDecidedNs), Moved: j.MovedNs == j.NextNs}
-	if s.catalog != nil {
+	if s.catalog != nil || j.LastDecidedNs > s.meta.LastAtNs {
 		d.State = j
 	}
 	return d

@@ -11,6 +11,7 @@ import (
 // it is detected.
 var Knobs = orrery.Knobs{
 	{Name: "fire-without-check", Component: "Store", Breaks: "a due time is fired without checking that it is still the job's next one"},
+	{Name: "fire-again", Component: "Store", Breaks: "a due time that has fired fires again after the cluster's time has stepped back"},
 	{Name: "ignore-pause", Component: "Store", Breaks: "due times are fired while the scheduler is paused"},
 	{Name: "hold-after-pause", Component: "Store", Breaks: "a pause that is ended early or deleted does not release its jobs"},
 	{Name: "ignore-writes-paused", Component: "Store", Breaks: "jobs are written while writes of jobs are paused"},

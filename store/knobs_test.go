@@ -20,6 +20,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		notices  string
 	}{
 		"fire-without-check":     {"put a next=10s\n fire a fires=10s next=20s\n fire a due=10s fires=10s next=20s", invariants},
+		"fire-again":             {"raise-version 7\n put a next=1h\n at 1h\n fire a fires=1h next=2h\n set-clock by=-1h\n at 0s\n move a due=2h next=1h\n at 1h\n fire a fires=1h next=2h", script},
 		"ignore-pause":           {"put a next=10s\n pause\n fire a fires=10s next=20s", script},
 		"forget-booking-key":     {"raise-version 6\n put a\n book a k\n book a k", script},
 		"lose-booking":           {"raise-version 6\n put a\n book a k at=1h", script},

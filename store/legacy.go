@@ -17,9 +17,6 @@ import (
 //
 // From version 7 on, new records need no inference. What Apply does never depends on Legacy.
 
-// versionLegacy is the version from which records say whether their job is legacy.
-const versionLegacy = 7
-
 // shown returns a record as readers get it: with Legacy set if that applies and makes a difference. It does
 // not modify its argument.
 func (s *State) shown(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
@@ -81,7 +78,6 @@ func (c *transaction) raiseLegacy(former uint32) {
 	if former == versionScopes && c.raisedTo(versionLegacy) {
 		c.meta.BeganAtSix = !hasOlderAudit(c.t)
 	}
-	c.s.versions.clear()
 }
 
 // writesLegacyKnown reports whether the job of a write says for itself if it is legacy. Members of older releases

@@ -151,7 +151,7 @@ func (q query) count(req *orrerypb.CountRequest) *orrerypb.Count {
 	}
 	c.Running, c.Held, c.Ready = count(assignedSpace), count(queueSpace), count(readySpace)+count(linedSpace)
 	c.Retrying = count(openSpace) - c.Running - c.Held - c.Ready - count(expectedSpace)
-	c.BothSides = q.onBothSides(req.NowNs)
+	c.BothSides, c.Orphaned = q.onBothSides(req.NowNs), q.orphaned()
 	c.Held -= c.Awaiting + c.Backfills
 	c.Ends, c.Cut = q.s.ends.before(req.NowNs, q.sees)
 	c.Failures = q.s.ends.failuresBefore(req.NowNs, q.sees)

@@ -356,6 +356,8 @@ func (x *lazyExecution) run() *orrerypb.Run {
 			run.StartedNs = int64(f.number)
 		case executionClosed:
 			run.ClosedNs = int64(f.number)
+		case executionTook:
+			run.TookNs = int64(f.number)
 		}
 	}
 	return run

@@ -212,6 +212,8 @@ func (q query) fewJobs(req *orrerypb.ListJobsRequest) (uids []uint64, ok bool) {
 		return all.failing.Keys(), true
 	case req.Status == statusUnplaced:
 		return all.maybeUnplaced.Keys(), true
+	case req.Status == statusEarly:
+		return all.early.Keys(), true
 	case req.Disabled == onlyDisabled:
 		return all.disabled.Keys(), true
 	case req.Running, req.Status == statusRunning:
@@ -322,11 +324,13 @@ var jobStatuses = []named[[]orrery.Outcome]{
 	{"cancelled", []orrery.Outcome{orrery.OutcomeCancelled}}, // not in Dkron
 	{"untriggered", []orrery.Outcome{orrery.OutcomeNone}},
 	{statusUnplaced, nil}, // not in Dkron: see unplaced
+	{statusEarly, nil},    // not in Dkron: see early.go
 }
 
 const (
 	statusFailed   = "failed"
 	statusUnplaced = "unplaced"
+	statusEarly    = "early"
 	statusPartly   = "partially_failed"
 	statusRunning  = "running"
 )
@@ -351,6 +355,8 @@ func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*lazyJob) bool, e
 	switch req.Status {
 	case statusUnplaced:
 		keep = append(keep, (*lazyJob).unplaced)
+	case statusEarly:
+		keep = append(keep, func(j *lazyJob) bool { return recentlyEarly(j.brief().State, j.q.s.meta.LastAtNs) })
 	case statusRunning:
 		keep = append(keep, (*lazyJob).runsNow)
 	case statusPartly:

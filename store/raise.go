@@ -171,10 +171,11 @@ type Missed struct {
 // Work records which executions a state has run. The zero value is empty.
 type Work struct {
 	executions map[uint64]progress
-	lastRun    map[string]int64     // by job name: the latest due time that has an execution
-	starts     map[string]string    // the records of machine starts, by key
-	bookings   map[[2]string]string // see startedBookings
-	catalog    *Catalog             // for its pauses and scopes
+	lastRun    map[string]int64      // by job name: the latest due time that has an execution
+	early      map[string]firedSpans // by job name
+	starts     map[string]string     // the records of machine starts, by key
+	bookings   map[[2]string]string  // see startedBookings
+	catalog    *Catalog              // for its pauses and scopes
 	tokens     []*orrerypb.TokenRecord
 	lastToken  uint64
 }
@@ -210,6 +211,11 @@ func (s *State) work() Work {
 			}
 			return true
 		})
+		w.early = map[string]firedSpans{}
+		for _, uid := range s.jobIndex.early.Keys() {
+			j := loadJob(t, uid)
+			w.early[j.Name] = j.Early
+		}
 		w.bookings = startedBookings(t)
 		w.tokens, w.lastToken = findTokens(t, func(string) bool { return true }), s.meta.LastToken
 		t.scan(bootSpace, "", func(key, value string) bool {
@@ -256,6 +262,7 @@ func (s *State) settleMissed(as Raised) []Missed {
 		c.settleOutbox(owed)
 		c.settleBookings()
 		c.keepPauses()
+		c.keepEarly(as.Work.early)
 		for _, due := range heads {
 			c.settleDue(due, config)
 		}

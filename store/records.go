@@ -207,6 +207,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  holds/<resource>/<id>            likewise, executions with a running attempt
 //	  expected/<uid>/<id>              executions that wait for a ping; they are not in ready
 //	  assigned/<id>                    executions with a running attempt
+//	  orphan/<id>                      those of them with an orphaned attempt
 //	  timer/<time>/<id>/<kind>/<slot>  timers of executions, and of jobs by uid: set, for, n
 //	  asked/<issued>/<request id>      requests by age
 const (
@@ -252,6 +253,7 @@ const (
 	queueSpace    = "queue/"
 	readySpace    = "ready/"
 	assignedSpace = "assigned/"
+	orphanSpace   = "orphan/"
 	timerSpace    = "timer/"
 	askedSpace    = "asked/"
 	expectedSpace = "expected/"
@@ -420,6 +422,7 @@ var (
 	executionOutcome = fieldOf((*orrerypb.ExecutionRecord)(nil), "outcome")
 	executionStarted = fieldOf((*orrerypb.ExecutionRecord)(nil), "started_ns")
 	executionClosed  = fieldOf((*orrerypb.ExecutionRecord)(nil), "closed_ns")
+	executionTook    = fieldOf((*orrerypb.ExecutionRecord)(nil), "took_ns")
 	executionSlots   = fieldOf((*orrerypb.ExecutionRecord)(nil), "slots")
 	executionCause   = fieldOf((*orrerypb.ExecutionRecord)(nil), "cause")
 	executionReason  = fieldOf((*orrerypb.ExecutionRecord)(nil), "reason")

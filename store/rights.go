@@ -97,6 +97,8 @@ func (c *transaction) permit(command *orrerypb.Command) (err error) {
 		return c.onJob(orrery.RoleWrite, body.SetEnabled.Name)
 	case *orrerypb.Command_ClearHistory:
 		return c.onJob(orrery.RoleWrite, body.ClearHistory.Job)
+	case *orrerypb.Command_RerunEarly:
+		return c.onJob(orrery.RoleRun, body.RerunEarly.Job)
 	case *orrerypb.Command_Trigger:
 		if manual, backfill := body.Trigger.GetManual(), body.Trigger.GetBackfill(); manual != nil || backfill != nil {
 			return c.onJob(orrery.RoleRun, manual.GetJob()+backfill.GetJob())

@@ -279,6 +279,13 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		return &orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
 			Execution: parseUint(o.rest[0]), Reason: o.text("reason", "user"),
 		}}}
+	case "orphan":
+		return &orrerypb.Command{Body: &orrerypb.Command_MarkOrphan{MarkOrphan: &orrerypb.MarkOrphan{Attempt: s.attemptOf(o), Undo: o.flag("undo")}}}
+	case "rerun-early":
+		def, state := s.state.InForce(o.rest[0])
+		rerun, err := PlanRerun(def, state, epoch.Add(s.now))
+		must(err)
+		return &orrerypb.Command{Body: &orrerypb.Command_RerunEarly{RerunEarly: rerun}}
 	case "slow":
 		return &orrerypb.Command{Body: &orrerypb.Command_Slow{Slow: &orrerypb.Slow{Execution: parseUint(o.rest[0])}}}
 	case "forget":

@@ -89,7 +89,13 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 	answer.Changed = c.advanceWalk(command)
 	for _, moved := range command.Jobs {
 		j := c.job(moved.Uid)
-		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs || !c.mayMove(j, moved) {
+		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs {
+			continue
+		}
+		if c.noteEarly(j) {
+			answer.Changed = true
+		}
+		if !c.mayMove(j, moved) {
 			continue
 		}
 		revised := len(j.def.calendars) > 0 && j.Revision != c.meta.Revision // later due times may have moved
@@ -178,6 +184,9 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		}
 		for _, slot := range x.Slots {
 			move(&slot.BackoffSetNs)
+			if a := lastAttempt(slot); a != nil && c.raisedTo(versionFiredOnce) && slot.State == uint32(orrery.StateRunning) && x.Elsewhere {
+				move(&a.Result.StartedNs) // its run time is the difference of two stamps
+			}
 		}
 		c.save(x)
 	}
@@ -187,28 +196,11 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 	if c.meta.LastAtNs-now > int64(c.s.Config().MisfireAfter) {
 		c.meta.Zones = "" // make the leader search for decided due times that are now in the future
 	}
+	c.dismissEarly(now)
 	c.redateBookings(now, c.meta.LastAtNs)
 	c.meta.LastAtNs, c.meta.ClockSet = now, c.s.index
 	c.redateNamed(now)
 	c.emit(&orrerypb.Event{Kind: EventClockSet, ForNs: by})
 	c.checkAll(min(now, c.at))
 	return &orrerypb.Answer{Changed: true}
-}
-
-// undecide makes a job's future due times undecided again, if next is the first of them.
-// Executions that already ran for them are marked as early.
-func (c *transaction) undecide(j *job, next int64) bool {
-	if !c.raisedTo(versionSetClock) || next <= c.at || next > j.LastDecidedNs {
-		return false
-	}
-	for _, id := range append(openIDs(c.t, j.Uid), pastIDs(c.t, j.Uid)...) {
-		x := c.execution(id)
-		cause := orrery.CauseKind(x.Cause)
-		if (cause == orrery.CauseScheduled || cause == orrery.CauseCatchUp) && max(x.DueNs, x.SkippedToNs) > c.at {
-			x.Early = true
-			c.save(x)
-		}
-	}
-	j.LastDecidedNs = c.at
-	return true
 }

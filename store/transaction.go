@@ -299,8 +299,11 @@ const (
 
 	EventDecided = "decided" // the head due was decided; next, number of fires, and skips: due to skipped_to, reason, name of the pause
 
-	EventDueMoved = "due_moved" // the head moved from due to next, because of newer zone data, a new zone of the cluster, or a calendar
-	EventJobHeld  = "job_held"  // the head due waits until next, for the pause name
+	EventDueMoved   = "due_moved"   // the head moved from due to next, because of newer zone data, a new zone of the cluster, or a calendar
+	EventPassedOver = "passed_over" // part of a decision that had fired early: due and cause, or due, skipped_to and reason
+	EventRanEarly   = "ran_early"   // the due times from due to skipped_to have fired, and are ahead again after a step of the time
+	EventDueAgain   = "due_again"   // on request, the head moved from due back to next, and early runs are repeated
+	EventJobHeld    = "job_held"    // the head due waits until next, for the pause name
 
 	EventCalendarPut     = "calendar_put"     // name, version
 	EventCalendarDeleted = "calendar_deleted" // name, version
@@ -342,6 +345,8 @@ const (
 	EventBackoffSet      = "backoff_set"      // for_ns, of the attempt that ended
 
 	EventAttemptWithdrawn = "attempt_withdrawn" // it never started, and its slot is placed again: reason
+	EventAttemptOrphaned  = "attempt_orphaned"  // another machine has its member's name, and it may still run
+	EventAttemptFound     = "attempt_found"     // its own machine has the name again
 
 	EventOutboxAdded   = "outbox_added"   // a chain decision is due: job is the child; parent, root
 	EventOutboxSettled = "outbox_settled" // it was carried out: execution, parent, root

@@ -94,7 +94,10 @@ const (
 	versionCompare    = 7 // servers compare their states
 	versionReplay     = 7 // jobs elsewhere from before version 6 are indexed; dropped writes are recorded
 	versionMissedNews = 7 // missed runs are notified by default
+	versionLegacy     = 7 // records say whether their job is legacy
 	versionFiredOnce  = 7 // a due time that has fired stays decided when the time steps back
+	versionOrphans    = 7 // attempts stay open when another machine takes their member's name
+	versionTook       = 7 // executions record their run time
 )
 
 // TooOld is the value with which Apply panics if the cluster was raised to a version that this
@@ -177,6 +180,10 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 		return versionValues
 	case *orrerypb.Command_Ping:
 		return versionPings
+	case *orrerypb.Command_MarkOrphan:
+		return versionOrphans
+	case *orrerypb.Command_RerunEarly:
+		return versionFiredOnce
 	case *orrerypb.Command_SetClock:
 		return versionSetClock
 	case *orrerypb.Command_SetClusterConfig:
@@ -291,6 +298,7 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	former := c.meta.Version
 	c.meta.Version = command.Version
 	c.emit(&orrerypb.Event{Kind: EventVersionRaised, Version: uint64(command.Version)})
+	c.s.versions.clear() // what a definition means depends on the version; see State.define
 	c.raiseLegacy(former)
 	if former < versionPauseWrites && c.raisedTo(versionPauseWrites) {
 		c.migratePause()
@@ -300,9 +308,6 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	}
 	if former < versionScopes && c.raisedTo(versionScopes) {
 		c.migrateScopes()
-	}
-	if former < versionPings && c.raisedTo(versionPings) {
-		c.s.versions.clear() // see State.define
 	}
 	if former < versionReplay && c.raisedTo(versionReplay) {
 		c.migrateElsewhere()

@@ -26,7 +26,7 @@ import (
 func jobCommand() *cobra.Command {
 	return group("job", "Manage jobs",
 		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(), jobRunCommand(),
-		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobBackfillCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
+		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobBackfillCommand(), jobRerunEarlyCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
 		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(), jobExportCommand(), jobImportCommand(), jobDroppedCommand())
 }
 
@@ -44,7 +44,7 @@ func jobListCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVarP(&q.Text, "query", "q", "", "filter by text in the name or display name")
 	f.StringVar(&q.Search, "search", "", "filter by text in the name, display name, owner or command; ignores case")
-	f.StringVar(&q.Status, "status", "", "filter by the last execution: success, failed, cancelled, untriggered, or unplaced (no member could run it)")
+	f.StringVar(&q.Status, "status", "", "filter by the last execution: success, failed, cancelled, untriggered, unplaced (no member could run it), or early (a clock was ahead)")
 	f.StringVar(&q.Disabled, "disabled", "", "filter by whether the job is disabled: true or false")
 	f.StringToStringVar(&q.Metadata, "metadata", nil, "filter by metadata key=value; repeatable")
 	f.StringVar(&q.Scope, "scope", "", "filter by scope")

@@ -4746,8 +4746,8 @@ type RerunEarly struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Base          *JobBase               `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
-	Early         *EarlyRuns             `protobuf:"bytes,3,opt,name=early,proto3" json:"early,omitempty"`   // that it was computed from
-	Passed        *StartBackfill         `protobuf:"bytes,4,opt,name=passed,proto3" json:"passed,omitempty"` // runs the due times that have passed; absent: none has
+	NextNs        int64                  `protobuf:"varint,3,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"` // the job's first due time after the stamp; 0: none
+	Passed        *StartBackfill         `protobuf:"bytes,4,opt,name=passed,proto3" json:"passed,omitempty"`                // runs the due times that have passed; absent: none has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4796,11 +4796,11 @@ func (x *RerunEarly) GetBase() *JobBase {
 	return nil
 }
 
-func (x *RerunEarly) GetEarly() *EarlyRuns {
+func (x *RerunEarly) GetNextNs() int64 {
 	if x != nil {
-		return x.Early
+		return x.NextNs
 	}
-	return nil
+	return 0
 }
 
 func (x *RerunEarly) GetPassed() *StartBackfill {
@@ -6509,7 +6509,8 @@ type JobState struct {
 	PingDigest       uint64                 `protobuf:"varint,62,opt,name=ping_digest,json=pingDigest,proto3" json:"ping_digest,omitempty"`         // of that ping
 	StrayPingNs      int64                  `protobuf:"varint,63,opt,name=stray_ping_ns,json=strayPingNs,proto3" json:"stray_ping_ns,omitempty"`    // of the latest one that reported a new run although members run the job
 	Fired            []*FiredSpan           `protobuf:"bytes,80,rep,name=fired,proto3" json:"fired,omitempty"`                                      // version 7: contains every due time that has fired; by from_ns
-	Early            *EarlyRuns             `protobuf:"bytes,81,opt,name=early,proto3" json:"early,omitempty"`                                      // version 7; absent: there are no recent ones
+	FiredKnown       bool                   `protobuf:"varint,82,opt,name=fired_known,json=firedKnown,proto3" json:"fired_known,omitempty"`         // version 7: otherwise fired is empty, as the job was last decided under an older version
+	Early            []*FiredSpan           `protobuf:"bytes,81,rep,name=early,proto3" json:"early,omitempty"`                                      // version 7: those that were ahead again after the time stepped back; kept for a day
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -6929,7 +6930,14 @@ func (x *JobState) GetFired() []*FiredSpan {
 	return nil
 }
 
-func (x *JobState) GetEarly() *EarlyRuns {
+func (x *JobState) GetFiredKnown() bool {
+	if x != nil {
+		return x.FiredKnown
+	}
+	return false
+}
+
+func (x *JobState) GetEarly() []*FiredSpan {
 	if x != nil {
 		return x.Early
 	}
@@ -6997,59 +7005,6 @@ func (x *FiredSpan) GetStepNs() int64 {
 	return 0
 }
 
-// EarlyRuns names the due times of a job that had fired, and were ahead again after the cluster's time stepped back.
-type EarlyRuns struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	FromNs        int64                  `protobuf:"varint,1,opt,name=from_ns,json=fromNs,proto3" json:"from_ns,omitempty"` // not after the first of them
-	ToNs          int64                  `protobuf:"varint,2,opt,name=to_ns,json=toNs,proto3" json:"to_ns,omitempty"`       // the last
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *EarlyRuns) Reset() {
-	*x = EarlyRuns{}
-	mi := &file_orrery_proto_msgTypes[77]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *EarlyRuns) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*EarlyRuns) ProtoMessage() {}
-
-func (x *EarlyRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use EarlyRuns.ProtoReflect.Descriptor instead.
-func (*EarlyRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
-}
-
-func (x *EarlyRuns) GetFromNs() int64 {
-	if x != nil {
-		return x.FromNs
-	}
-	return 0
-}
-
-func (x *EarlyRuns) GetToNs() int64 {
-	if x != nil {
-		return x.ToNs
-	}
-	return 0
-}
-
 // FinishCheck is the promise that a job's finish_by makes next, and when to check it. Version 6.
 type FinishCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7065,7 +7020,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7077,7 +7032,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7090,7 +7045,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -7153,7 +7108,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7165,7 +7120,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7178,7 +7133,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Forecast) GetJob() string {
@@ -7257,7 +7212,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7269,7 +7224,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7282,7 +7237,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -7338,7 +7293,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7350,7 +7305,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7363,7 +7318,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -7446,7 +7401,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7458,7 +7413,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7471,7 +7426,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -7541,7 +7496,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7553,7 +7508,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7566,7 +7521,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -7644,7 +7599,7 @@ type ExecutionRecord struct {
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7656,7 +7611,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7669,7 +7624,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -8057,7 +8012,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8069,7 +8024,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8082,7 +8037,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -8136,7 +8091,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8148,7 +8103,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8161,7 +8116,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Parent) GetJob() string {
@@ -8232,7 +8187,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8244,7 +8199,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8257,7 +8212,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -8354,7 +8309,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8366,7 +8321,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8379,7 +8334,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -8461,7 +8416,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8473,7 +8428,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8486,7 +8441,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -8555,7 +8510,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8567,7 +8522,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8580,7 +8535,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -8645,7 +8600,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8657,7 +8612,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8670,7 +8625,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -8735,7 +8690,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8747,7 +8702,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8760,7 +8715,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -8887,7 +8842,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8899,7 +8854,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8912,7 +8867,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -8951,7 +8906,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8963,7 +8918,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8976,7 +8931,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -9041,7 +8996,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9053,7 +9008,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9066,7 +9021,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -9166,7 +9121,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9178,7 +9133,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9191,7 +9146,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Booking) GetKey() string {
@@ -9285,7 +9240,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9297,7 +9252,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9310,7 +9265,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -9361,7 +9316,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9373,7 +9328,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9386,7 +9341,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -9437,7 +9392,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9449,7 +9404,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9462,7 +9417,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -9549,7 +9504,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9561,7 +9516,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9574,7 +9529,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -9610,7 +9565,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9622,7 +9577,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9635,7 +9590,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -9662,7 +9617,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9674,7 +9629,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9687,7 +9642,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -9744,7 +9699,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9756,7 +9711,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9769,7 +9724,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -9998,7 +9953,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10010,7 +9965,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10023,7 +9978,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -10110,7 +10065,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10122,7 +10077,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10135,7 +10090,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -10318,7 +10273,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10330,7 +10285,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10343,7 +10298,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -10382,7 +10337,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10394,7 +10349,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10407,7 +10362,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -10499,7 +10454,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10511,7 +10466,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10524,7 +10479,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -10554,7 +10509,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10566,7 +10521,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10579,7 +10534,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *AskHash) GetMember() string {
@@ -10624,7 +10579,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10636,7 +10591,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10649,7 +10604,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -10704,7 +10659,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10716,7 +10671,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10729,7 +10684,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -10799,7 +10754,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10811,7 +10766,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10824,7 +10779,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -10853,7 +10808,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10865,7 +10820,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10878,7 +10833,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -10906,7 +10861,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10918,7 +10873,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10931,7 +10886,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -10961,7 +10916,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10973,7 +10928,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10986,7 +10941,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -11024,7 +10979,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11036,7 +10991,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11049,7 +11004,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -11116,7 +11071,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11128,7 +11083,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11141,7 +11096,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -11324,7 +11279,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11336,7 +11291,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11349,7 +11304,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Confinement) GetScope() string {
@@ -11386,7 +11341,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11398,7 +11353,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11411,7 +11366,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -11457,7 +11412,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11469,7 +11424,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11482,7 +11437,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -11533,7 +11488,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11545,7 +11500,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11558,7 +11513,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -11602,7 +11557,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11614,7 +11569,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11627,7 +11582,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -11664,7 +11619,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11676,7 +11631,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11689,7 +11644,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -11730,7 +11685,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11742,7 +11697,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11755,7 +11710,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -11782,7 +11737,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11794,7 +11749,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11807,7 +11762,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -11863,7 +11818,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11875,7 +11830,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11888,7 +11843,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -11972,7 +11927,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11984,7 +11939,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11997,7 +11952,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Request) GetRequestId() string {
@@ -12704,7 +12659,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12716,7 +12671,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12729,7 +12684,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -12758,7 +12713,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12770,7 +12725,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12783,7 +12738,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -12812,7 +12767,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12824,7 +12779,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12837,7 +12792,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -12873,7 +12828,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12885,7 +12840,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12898,7 +12853,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -12927,7 +12882,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12939,7 +12894,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12952,7 +12907,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -12993,7 +12948,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13005,7 +12960,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13018,7 +12973,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *JobRequest) GetName() string {
@@ -13049,7 +13004,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13061,7 +13016,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13074,7 +13029,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -13116,7 +13071,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13128,7 +13083,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13141,7 +13096,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *RunRequest) GetName() string {
@@ -13174,7 +13129,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13186,7 +13141,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13199,7 +13154,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -13220,7 +13175,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13232,7 +13187,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13245,7 +13200,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -13284,7 +13239,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13296,7 +13251,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13309,7 +13264,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -13366,7 +13321,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13378,7 +13333,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13391,7 +13346,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -13428,7 +13383,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13440,7 +13395,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13453,7 +13408,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -13486,7 +13441,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13498,7 +13453,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13511,7 +13466,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -13532,7 +13487,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13544,7 +13499,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13557,7 +13512,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -13585,7 +13540,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13597,7 +13552,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13610,7 +13565,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -13644,7 +13599,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13656,7 +13611,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13669,7 +13624,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -13697,7 +13652,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13709,7 +13664,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13722,7 +13677,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -13765,7 +13720,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13777,7 +13732,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13790,7 +13745,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -13925,7 +13880,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13937,7 +13892,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13950,7 +13905,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -13985,7 +13940,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13997,7 +13952,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14010,7 +13965,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -14039,7 +13994,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14051,7 +14006,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14064,7 +14019,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -14113,7 +14068,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14125,7 +14080,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14138,7 +14093,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -14271,7 +14226,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14283,7 +14238,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14296,7 +14251,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -14334,7 +14289,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14346,7 +14301,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14359,7 +14314,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -14415,7 +14370,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14427,7 +14382,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14440,7 +14395,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *BookRequest) GetName() string {
@@ -14527,7 +14482,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14539,7 +14494,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14552,7 +14507,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *PingRequest) GetName() string {
@@ -14669,7 +14624,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14681,7 +14636,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14694,7 +14649,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -14758,7 +14713,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14770,7 +14725,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14783,7 +14738,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -14824,7 +14779,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14836,7 +14791,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14849,7 +14804,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -14918,7 +14873,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14930,7 +14885,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14943,7 +14898,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -14997,7 +14952,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15009,7 +14964,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15022,7 +14977,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -15242,7 +15197,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15254,7 +15209,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15267,7 +15222,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -15317,7 +15272,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15329,7 +15284,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15342,7 +15297,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -15382,7 +15337,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15394,7 +15349,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15407,7 +15362,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *Run) GetId() uint64 {
@@ -15482,7 +15437,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15494,7 +15449,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15507,7 +15462,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -15626,7 +15581,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15638,7 +15593,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15651,7 +15606,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -15685,7 +15640,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15697,7 +15652,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15710,7 +15665,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *SecretView) GetName() string {
@@ -15787,7 +15742,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15799,7 +15754,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15812,7 +15767,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -15890,7 +15845,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15902,7 +15857,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15915,7 +15870,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -15960,7 +15915,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15972,7 +15927,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15985,7 +15940,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -16036,7 +15991,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16048,7 +16003,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16061,7 +16016,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -16104,7 +16059,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16116,7 +16071,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16129,7 +16084,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -16595,12 +16550,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"MarkOrphan\x12/\n" +
 	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x12\n" +
-	"\x04undo\x18\x02 \x01(\bR\x04undo\"\xa4\x01\n" +
+	"\x04undo\x18\x02 \x01(\bR\x04undo\"\x91\x01\n" +
 	"\n" +
 	"RerunEarly\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
-	"\x04base\x18\x02 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12*\n" +
-	"\x05early\x18\x03 \x01(\v2\x14.orrery.v1.EarlyRunsR\x05early\x120\n" +
+	"\x04base\x18\x02 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12\x17\n" +
+	"\anext_ns\x18\x03 \x01(\x03R\x06nextNs\x120\n" +
 	"\x06passed\x18\x04 \x01(\v2\x18.orrery.v1.StartBackfillR\x06passed\">\n" +
 	"\x06Cancel\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
@@ -16745,7 +16700,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12*\n" +
 	"\x11triggers_since_ns\x18\n" +
 	" \x03(\x03R\x0ftriggersSinceNs\x12!\n" +
-	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\"\xea\r\n" +
+	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\"\x8b\x0e\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -16808,15 +16763,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\vping_digest\x18> \x01(\x04R\n" +
 	"pingDigest\x12\"\n" +
 	"\rstray_ping_ns\x18? \x01(\x03R\vstrayPingNs\x12*\n" +
-	"\x05fired\x18P \x03(\v2\x14.orrery.v1.FiredSpanR\x05fired\x12*\n" +
-	"\x05early\x18Q \x01(\v2\x14.orrery.v1.EarlyRunsR\x05early\"R\n" +
+	"\x05fired\x18P \x03(\v2\x14.orrery.v1.FiredSpanR\x05fired\x12\x1f\n" +
+	"\vfired_known\x18R \x01(\bR\n" +
+	"firedKnown\x12*\n" +
+	"\x05early\x18Q \x03(\v2\x14.orrery.v1.FiredSpanR\x05early\"R\n" +
 	"\tFiredSpan\x12\x17\n" +
 	"\afrom_ns\x18\x01 \x01(\x03R\x06fromNs\x12\x13\n" +
 	"\x05to_ns\x18\x02 \x01(\x03R\x04toNs\x12\x17\n" +
-	"\astep_ns\x18\x03 \x01(\x03R\x06stepNs\"9\n" +
-	"\tEarlyRuns\x12\x17\n" +
-	"\afrom_ns\x18\x01 \x01(\x03R\x06fromNs\x12\x13\n" +
-	"\x05to_ns\x18\x02 \x01(\x03R\x04toNs\"\x8d\x01\n" +
+	"\astep_ns\x18\x03 \x01(\x03R\x06stepNs\"\x8d\x01\n" +
 	"\vFinishCheck\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12\x19\n" +
@@ -17730,7 +17684,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 201)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 200)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Param)(nil),                 // 1: orrery.v1.Param
@@ -17809,160 +17763,159 @@ var file_orrery_proto_goTypes = []any{
 	(*JobRecord)(nil),             // 74: orrery.v1.JobRecord
 	(*JobState)(nil),              // 75: orrery.v1.JobState
 	(*FiredSpan)(nil),             // 76: orrery.v1.FiredSpan
-	(*EarlyRuns)(nil),             // 77: orrery.v1.EarlyRuns
-	(*FinishCheck)(nil),           // 78: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 79: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 80: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 81: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 82: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 83: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 84: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 85: orrery.v1.Watch
-	(*Parent)(nil),                // 86: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 87: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 88: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 89: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 90: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 91: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 92: orrery.v1.Notification
-	(*DayCount)(nil),              // 93: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 94: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),           // 95: orrery.v1.TokenRecord
-	(*Booking)(nil),               // 96: orrery.v1.Booking
-	(*NamedRecord)(nil),           // 97: orrery.v1.NamedRecord
-	(*Catalog)(nil),               // 98: orrery.v1.Catalog
-	(*AuditRecord)(nil),           // 99: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 100: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 101: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 102: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 103: orrery.v1.Event
-	(*Envelope)(nil),              // 104: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 105: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 106: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 107: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),               // 108: orrery.v1.Watches
-	(*AskHash)(nil),               // 109: orrery.v1.AskHash
-	(*HashKnown)(nil),             // 110: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),        // 111: orrery.v1.WatchedTrigger
-	(*NotLeader)(nil),             // 112: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 113: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 114: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),         // 115: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),         // 116: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),            // 117: orrery.v1.RunAttempt
-	(*Confinement)(nil),           // 118: orrery.v1.Confinement
-	(*AttemptStarted)(nil),        // 119: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 120: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 121: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 122: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 123: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 124: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 125: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 126: orrery.v1.ClientReply
-	(*Request)(nil),               // 127: orrery.v1.Request
-	(*ListTokensRequest)(nil),     // 128: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),       // 129: orrery.v1.IdentifyRequest
-	(*WriteJobsRequest)(nil),      // 130: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 131: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 132: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 133: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 134: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 135: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 136: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 137: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 138: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 139: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 140: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 141: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 142: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 143: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 144: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 145: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 146: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 147: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 148: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 149: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 150: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 151: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 152: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),           // 153: orrery.v1.BookRequest
-	(*PingRequest)(nil),           // 154: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),   // 155: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),    // 156: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),      // 157: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 158: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 159: orrery.v1.Response
-	(*JobRuns)(nil),               // 160: orrery.v1.JobRuns
-	(*Streak)(nil),                // 161: orrery.v1.Streak
-	(*Run)(nil),                   // 162: orrery.v1.Run
-	(*Count)(nil),                 // 163: orrery.v1.Count
-	(*ReadyJob)(nil),              // 164: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 165: orrery.v1.SecretView
-	(*ResourceUse)(nil),           // 166: orrery.v1.ResourceUse
-	(*ResourceUser)(nil),          // 167: orrery.v1.ResourceUser
-	(*NamedView)(nil),             // 168: orrery.v1.NamedView
-	(*JobView)(nil),               // 169: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 170: orrery.v1.NotedAttempt
-	nil,                           // 171: orrery.v1.Job.TagsEntry
-	nil,                           // 172: orrery.v1.Job.MetadataEntry
-	nil,                           // 173: orrery.v1.Job.LabelsEntry
-	nil,                           // 174: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 175: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 176: orrery.v1.Job.ParamsEntry
-	nil,                           // 177: orrery.v1.Job.UsesEntry
-	nil,                           // 178: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 179: orrery.v1.Values.PlainEntry
-	nil,                           // 180: orrery.v1.Values.SealedEntry
-	nil,                           // 181: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 182: orrery.v1.Processor.ConfigEntry
-	nil,                           // 183: orrery.v1.Scope.MembersEntry
-	nil,                           // 184: orrery.v1.Pause.MembersEntry
-	nil,                           // 185: orrery.v1.Result.ResultsEntry
-	nil,                           // 186: orrery.v1.Repair.ResultsEntry
-	nil,                           // 187: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 188: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 189: orrery.v1.Parent.ResultsEntry
-	nil,                           // 190: orrery.v1.Notification.SecretsEntry
-	nil,                           // 191: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                           // 192: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                           // 193: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                           // 194: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                           // 195: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 196: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 197: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 198: orrery.v1.Confinement.MembersEntry
-	nil,                           // 199: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 200: orrery.v1.ListJobsRequest.LabelsEntry
+	(*FinishCheck)(nil),           // 77: orrery.v1.FinishCheck
+	(*Forecast)(nil),              // 78: orrery.v1.Forecast
+	(*ForecastStep)(nil),          // 79: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),        // 80: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),           // 81: orrery.v1.BackfillJob
+	(*Spans)(nil),                 // 82: orrery.v1.Spans
+	(*ExecutionRecord)(nil),       // 83: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                 // 84: orrery.v1.Watch
+	(*Parent)(nil),                // 85: orrery.v1.Parent
+	(*SlotRecord)(nil),            // 86: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),         // 87: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),             // 88: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),            // 89: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),         // 90: orrery.v1.RequestRecord
+	(*Notification)(nil),          // 91: orrery.v1.Notification
+	(*DayCount)(nil),              // 92: orrery.v1.DayCount
+	(*SecretRecord)(nil),          // 93: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),           // 94: orrery.v1.TokenRecord
+	(*Booking)(nil),               // 95: orrery.v1.Booking
+	(*NamedRecord)(nil),           // 96: orrery.v1.NamedRecord
+	(*Catalog)(nil),               // 97: orrery.v1.Catalog
+	(*AuditRecord)(nil),           // 98: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),        // 99: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),         // 100: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),       // 101: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                 // 102: orrery.v1.Event
+	(*Envelope)(nil),              // 103: orrery.v1.Envelope
+	(*Heartbeat)(nil),             // 104: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),           // 105: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),      // 106: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),               // 107: orrery.v1.Watches
+	(*AskHash)(nil),               // 108: orrery.v1.AskHash
+	(*HashKnown)(nil),             // 109: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),        // 110: orrery.v1.WatchedTrigger
+	(*NotLeader)(nil),             // 111: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 112: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 113: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),         // 114: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),         // 115: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),            // 116: orrery.v1.RunAttempt
+	(*Confinement)(nil),           // 117: orrery.v1.Confinement
+	(*AttemptStarted)(nil),        // 118: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 119: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 120: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 121: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 122: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 123: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 124: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 125: orrery.v1.ClientReply
+	(*Request)(nil),               // 126: orrery.v1.Request
+	(*ListTokensRequest)(nil),     // 127: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),       // 128: orrery.v1.IdentifyRequest
+	(*WriteJobsRequest)(nil),      // 129: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 130: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 131: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 132: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 133: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 134: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 135: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 136: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 137: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 138: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 139: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 140: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 141: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 142: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 143: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 144: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 145: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 146: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 147: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 148: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 149: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 150: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 151: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),           // 152: orrery.v1.BookRequest
+	(*PingRequest)(nil),           // 153: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),   // 154: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),    // 155: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),      // 156: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 157: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 158: orrery.v1.Response
+	(*JobRuns)(nil),               // 159: orrery.v1.JobRuns
+	(*Streak)(nil),                // 160: orrery.v1.Streak
+	(*Run)(nil),                   // 161: orrery.v1.Run
+	(*Count)(nil),                 // 162: orrery.v1.Count
+	(*ReadyJob)(nil),              // 163: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 164: orrery.v1.SecretView
+	(*ResourceUse)(nil),           // 165: orrery.v1.ResourceUse
+	(*ResourceUser)(nil),          // 166: orrery.v1.ResourceUser
+	(*NamedView)(nil),             // 167: orrery.v1.NamedView
+	(*JobView)(nil),               // 168: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 169: orrery.v1.NotedAttempt
+	nil,                           // 170: orrery.v1.Job.TagsEntry
+	nil,                           // 171: orrery.v1.Job.MetadataEntry
+	nil,                           // 172: orrery.v1.Job.LabelsEntry
+	nil,                           // 173: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 174: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 175: orrery.v1.Job.ParamsEntry
+	nil,                           // 176: orrery.v1.Job.UsesEntry
+	nil,                           // 177: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 178: orrery.v1.Values.PlainEntry
+	nil,                           // 179: orrery.v1.Values.SealedEntry
+	nil,                           // 180: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 181: orrery.v1.Processor.ConfigEntry
+	nil,                           // 182: orrery.v1.Scope.MembersEntry
+	nil,                           // 183: orrery.v1.Pause.MembersEntry
+	nil,                           // 184: orrery.v1.Result.ResultsEntry
+	nil,                           // 185: orrery.v1.Repair.ResultsEntry
+	nil,                           // 186: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 187: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 188: orrery.v1.Parent.ResultsEntry
+	nil,                           // 189: orrery.v1.Notification.SecretsEntry
+	nil,                           // 190: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                           // 191: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                           // 192: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                           // 193: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                           // 194: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 195: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 196: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 197: orrery.v1.Confinement.MembersEntry
+	nil,                           // 198: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 199: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	171, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	172, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	173, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	170, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	171, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	172, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	174, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	175, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	173, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	174, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	176, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	175, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	177, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	178, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	179, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	180, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	176, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	177, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	178, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	179, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	181, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	182, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	180, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	181, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	183, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	182, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	5,   // 24: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	184, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	183, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	17,  // 26: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	185, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	184, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 28: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	22,  // 29: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	23,  // 30: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -18022,13 +17975,13 @@ var file_orrery_proto_depIdxs = []int32{
 	3,   // 84: orrery.v1.Manual.values:type_name -> orrery.v1.Values
 	3,   // 85: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
 	37,  // 86: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	138, // 87: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	186, // 88: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	79,  // 89: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	78,  // 90: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	153, // 91: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	137, // 87: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	185, // 88: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	78,  // 89: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	77,  // 90: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	152, // 91: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
 	24,  // 92: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	154, // 93: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	153, // 93: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
 	24,  // 94: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
 	16,  // 95: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
 	47,  // 96: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
@@ -18041,179 +17994,178 @@ var file_orrery_proto_depIdxs = []int32{
 	19,  // 103: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
 	19,  // 104: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
 	24,  // 105: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	77,  // 106: orrery.v1.RerunEarly.early:type_name -> orrery.v1.EarlyRuns
-	38,  // 107: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	57,  // 108: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	15,  // 109: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	62,  // 110: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 111: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	24,  // 112: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	95,  // 113: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	69,  // 114: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	15,  // 115: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 116: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	23,  // 117: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	83,  // 118: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	83,  // 119: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	78,  // 120: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	79,  // 121: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	76,  // 122: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	77,  // 123: orrery.v1.JobState.early:type_name -> orrery.v1.EarlyRuns
-	80,  // 124: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	138, // 125: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	82,  // 126: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	39,  // 127: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	23,  // 128: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	86,  // 129: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	87,  // 130: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	85,  // 131: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 132: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 133: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	23,  // 134: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	187, // 135: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	188, // 136: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	189, // 137: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	88,  // 138: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	18,  // 139: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	45,  // 140: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	86,  // 141: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 142: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	86,  // 143: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 144: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	72,  // 145: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 146: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	84,  // 147: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	190, // 148: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	79,  // 149: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	23,  // 150: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	23,  // 151: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	3,   // 152: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	23,  // 153: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	11,  // 154: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	23,  // 155: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	97,  // 156: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	15,  // 157: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	23,  // 158: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	19,  // 159: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	106, // 160: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	191, // 161: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	192, // 162: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	19,  // 163: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	111, // 164: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 165: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	193, // 166: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	194, // 167: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	118, // 168: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	19,  // 169: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	195, // 170: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	196, // 171: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	86,  // 172: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	197, // 173: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 174: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	118, // 175: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	198, // 176: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	19,  // 177: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 178: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 179: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 180: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 181: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 182: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	127, // 183: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	159, // 184: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	23,  // 185: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	132, // 186: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	133, // 187: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	134, // 188: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	135, // 189: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	141, // 190: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	142, // 191: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	59,  // 192: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	143, // 193: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	146, // 194: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	150, // 195: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	158, // 196: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	137, // 197: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	144, // 198: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	136, // 199: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	145, // 200: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	64,  // 201: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	65,  // 202: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	151, // 203: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	67,  // 204: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	157, // 205: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	146, // 206: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	147, // 207: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	148, // 208: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	149, // 209: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	130, // 210: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	131, // 211: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	26,  // 212: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	152, // 213: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	135, // 214: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	138, // 215: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	39,  // 216: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	139, // 217: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	140, // 218: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	153, // 219: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	44,  // 220: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	155, // 221: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	156, // 222: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	40,  // 223: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	66,  // 224: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	128, // 225: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	129, // 226: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	154, // 227: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	133, // 228: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	132, // 229: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	133, // 230: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 231: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	28,  // 232: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 233: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 234: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	199, // 235: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	200, // 236: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 237: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	72,  // 238: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	169, // 239: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	84,  // 240: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 241: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	93,  // 242: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	165, // 243: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	99,  // 244: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	160, // 245: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	163, // 246: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	168, // 247: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	81,  // 248: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	79,  // 249: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	96,  // 250: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	166, // 251: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 252: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	95,  // 253: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 254: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	62,  // 255: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	162, // 256: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	161, // 257: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	164, // 258: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	23,  // 259: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	167, // 260: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	167, // 261: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	97,  // 262: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	97,  // 263: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	74,  // 264: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	75,  // 265: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	74,  // 266: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	117, // 267: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 268: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 269: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 270: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 271: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 272: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 273: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	274, // [274:274] is the sub-list for method output_type
-	274, // [274:274] is the sub-list for method input_type
-	274, // [274:274] is the sub-list for extension type_name
-	274, // [274:274] is the sub-list for extension extendee
-	0,   // [0:274] is the sub-list for field type_name
+	38,  // 106: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	57,  // 107: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	15,  // 108: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	62,  // 109: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 110: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	24,  // 111: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	94,  // 112: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	69,  // 113: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	15,  // 114: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	0,   // 115: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	23,  // 116: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	82,  // 117: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	82,  // 118: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	77,  // 119: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	78,  // 120: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	76,  // 121: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	76,  // 122: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	79,  // 123: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	137, // 124: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	81,  // 125: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	39,  // 126: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	23,  // 127: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	85,  // 128: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	86,  // 129: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	84,  // 130: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 131: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 132: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	23,  // 133: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	186, // 134: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	187, // 135: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	188, // 136: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	87,  // 137: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	18,  // 138: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	45,  // 139: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	85,  // 140: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 141: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	85,  // 142: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 143: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	72,  // 144: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 145: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	83,  // 146: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	189, // 147: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	78,  // 148: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	23,  // 149: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	23,  // 150: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	3,   // 151: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	23,  // 152: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	11,  // 153: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	23,  // 154: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	96,  // 155: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	15,  // 156: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	23,  // 157: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	19,  // 158: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	105, // 159: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	190, // 160: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	191, // 161: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	19,  // 162: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	110, // 163: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 164: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	192, // 165: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	193, // 166: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	117, // 167: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	19,  // 168: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	194, // 169: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	195, // 170: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	85,  // 171: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	196, // 172: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 173: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	117, // 174: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	197, // 175: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	19,  // 176: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 177: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 178: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 179: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 180: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 181: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	126, // 182: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	158, // 183: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	23,  // 184: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	131, // 185: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	132, // 186: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	133, // 187: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	134, // 188: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	140, // 189: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	141, // 190: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	59,  // 191: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	142, // 192: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	145, // 193: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	149, // 194: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	157, // 195: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	136, // 196: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	143, // 197: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	135, // 198: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	144, // 199: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	64,  // 200: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	65,  // 201: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	150, // 202: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	67,  // 203: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	156, // 204: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	145, // 205: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	146, // 206: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	147, // 207: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	148, // 208: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	129, // 209: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	130, // 210: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	26,  // 211: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	151, // 212: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	134, // 213: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	137, // 214: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	39,  // 215: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	138, // 216: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	139, // 217: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	152, // 218: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	44,  // 219: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	154, // 220: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	155, // 221: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	40,  // 222: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	66,  // 223: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	127, // 224: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	128, // 225: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	153, // 226: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	132, // 227: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	131, // 228: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	132, // 229: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 230: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	28,  // 231: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 232: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 233: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	198, // 234: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	199, // 235: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 236: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	72,  // 237: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	168, // 238: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	83,  // 239: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 240: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	92,  // 241: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	164, // 242: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	98,  // 243: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	159, // 244: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	162, // 245: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	167, // 246: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	80,  // 247: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	78,  // 248: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	95,  // 249: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	165, // 250: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 251: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	94,  // 252: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 253: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	62,  // 254: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	161, // 255: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	160, // 256: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	163, // 257: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	23,  // 258: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	166, // 259: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	166, // 260: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	96,  // 261: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	96,  // 262: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	74,  // 263: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	75,  // 264: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	74,  // 265: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	116, // 266: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 267: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 268: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 269: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 270: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 271: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 272: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	273, // [273:273] is the sub-list for method output_type
+	273, // [273:273] is the sub-list for method input_type
+	273, // [273:273] is the sub-list for extension type_name
+	273, // [273:273] is the sub-list for extension extendee
+	0,   // [0:273] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -18269,7 +18221,7 @@ func file_orrery_proto_init() {
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 	}
-	file_orrery_proto_msgTypes[127].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[126].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -18314,7 +18266,7 @@ func file_orrery_proto_init() {
 		(*Request_Ping)(nil),
 		(*Request_RerunEarly)(nil),
 	}
-	file_orrery_proto_msgTypes[154].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[153].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
@@ -18325,7 +18277,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   201,
+			NumMessages:   200,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -11,7 +11,7 @@ import (
 
 // cluster is the outside view of a cluster over time: which members work, which links are up, and which slots are free.
 type cluster struct {
-	fresh     time.Duration    // how long an unreachable member may still be given work
+	fresh     time.Duration    // how long an unreachable member may still be chosen
 	works     spans            // a majority of the servers is connected, and has had the time to settle
 	timeless  spans            // most clocks are wrong; see wrongClocks
 	lossy     spans            // the network loses frames
@@ -335,11 +335,11 @@ func (c *cluster) free(members []string, n int, lacking map[string]spans) spans 
 	return overlapping(room, n).within(c.works)
 }
 
-// absence returns the longest absence of a member that may have been given some work; 0 if there was none.
+// absence returns the longest absence of a member that began in a period; 0 if there was none.
 func (c *cluster) absence(members []string, from, to time.Duration) (longest time.Duration) {
 	for _, m := range members {
 		for _, away := range always.without(c.reachable[m]) {
-			began := func(at time.Duration) bool { return from-c.fresh <= at && at <= to && away.from <= at && at < away.to }
+			began := func(at time.Duration) bool { return from <= at && at <= to && away.from <= at && at < away.to }
 			if began(away.from) || slices.ContainsFunc(c.limping[m], func(s span) bool { return began(s.to) }) {
 				longest = max(longest, away.to-away.from)
 			}

@@ -51,7 +51,12 @@ func jobsOf(s *scenario.Scenario, h *promise.History, es editions, zone func(str
 	}
 	for i := range h.Processes {
 		if j := byName[h.Processes[i].Job]; j != nil { // else a client's own
-			j.processes = append(j.processes, &h.Processes[i])
+			p := &h.Processes[i]
+			if p.Abandoned > 0 { // the cluster never learns its result
+				unseen := *p
+				unseen.Result, p = promise.Process{}.Result, &unseen
+			}
+			j.processes = append(j.processes, p)
 		}
 	}
 	writes := map[string][]*promise.Request{}

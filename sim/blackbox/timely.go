@@ -19,6 +19,9 @@ import (
 // network loses are sent again within a few heartbeats.
 const usual = 5 * time.Second
 
+// synchronized is how far a clock is off without a fault, at most.
+const synchronized = 60 * time.Millisecond
+
 // Timely judges one promise: whenever a majority of the servers is connected and a matching member has room, due
 // work starts in time.
 //
@@ -106,7 +109,7 @@ type work struct {
 // expect judges whether some work started in time.
 func (j *judge) expect(job *job, w work) {
 	if job.Everywhere && w.scheduled && (!j.reachable[w.on[0]].after(settle).touch(w.at, w.at) || j.excluded(job, w.on[0]).touch(w.at-spare, w.at+spare)) {
-		j.doubt(job, w.at, j.absence(w.on, w.at, w.at))
+		j.doubt(job, w.at, j.absence(w.on, j.exposed(w.at), w.at))
 		return // it runs on the members that are there
 	}
 	if job.Everywhere && w.scheduled && j.lossy.touch(w.at-j.fresh, w.at) && job.leftOutOnce(w.on[0], w.at) {
@@ -135,7 +138,7 @@ func (j *judge) expect(job *job, w work) {
 		entered = since // or at any time after that
 	}
 	if (job.atOnce() > 0 || w.backfill) && w.at < job.doubtful || job.skips() && !w.backfill && !w.booked && !w.serial && job.today.touch(entered-spare, w.at-1) {
-		j.doubt(job, w.at, j.absence(w.on, w.at, w.at))
+		j.doubt(job, w.at, j.absence(w.on, j.exposed(w.at), w.at))
 		return // an earlier execution may have been open
 	}
 	missed := func() bool { return w.scheduled && (late-w.at >= j.misfireAfter() || job.held.touch(w.at, w.at)) }
@@ -143,9 +146,13 @@ func (j *judge) expect(job *job, w work) {
 		open = open.without(j.catchingUp(job, w.at))
 		late = open.clock(w.at, j.limit)
 	}
-	away := j.absence(w.on, since, late)
+	exposed := since - j.fresh
+	if w.scheduled || w.since != 0 { // otherwise it is only known when the client got its answer
+		exposed = j.exposed(since)
+	}
+	away := j.absence(w.on, exposed, late)
 	j.doubt(job, w.at, away)
-	if j.switchedOff(w.on, since, late) {
+	if j.switchedOff(w.on, exposed, late) {
 		return // it may have started there
 	}
 	if j.former && slices.ContainsFunc(w.on, func(m string) bool { return !j.reachable[m].cover(w.at, late) }) {
@@ -182,6 +189,20 @@ func (j *judge) expect(job *job, w work) {
 	}
 }
 
+// exposed returns from when on a member that fails may take work with it that is ready at a given time. A member
+// that has failed before gets none, unless the leader fails too before it has taken the work back. Wrong clocks
+// make work ready earlier.
+func (j *judge) exposed(ready time.Duration) time.Duration {
+	steady := slices.ContainsFunc(j.history.Leaders, func(l promise.Leadership) bool { return l.From <= ready-spare && (l.To < 0 || l.To > ready+settle) })
+	skewed := slices.ContainsFunc(j.history.Faults, func(f promise.Fault) bool {
+		return f.From <= ready && (f.Verb == "skew" || f.Verb == "jump" || f.Verb == "drift")
+	})
+	if j.former || !steady || skewed {
+		return ready - j.fresh
+	}
+	return ready - synchronized
+}
+
 // excluded returns when a member may get no work of a job, although it is there.
 func (j *judge) excluded(job *job, member string) spans {
 	return join(slices.Concat(j.off[member], job.barredOn[member]))
@@ -206,7 +227,7 @@ func (j *judge) breach(at time.Duration, format string, args ...any) {
 // switchedOff reports whether a member that may have been given some work lost its power meanwhile.
 func (j *judge) switchedOff(members []string, from, to time.Duration) bool {
 	return slices.ContainsFunc(j.history.Crashes, func(c promise.Crash) bool {
-		return c.PowerLost && from-j.fresh <= c.At && c.At <= to && slices.Contains(members, c.Member)
+		return c.PowerLost && from <= c.At && c.At <= to && slices.Contains(members, c.Member)
 	})
 }
 
@@ -225,12 +246,15 @@ func (j *judge) lostWithin(member string) time.Duration {
 
 // reported returns when the cluster must know that a process ended: its member can report it, or counts as lost.
 func (j *judge) reported(p *promise.Process) time.Duration {
-	if p.Ended < 0 {
-		return forever
-	}
 	silent := j.works
 	if j.named(p.Job).OnLost == scenario.LostWaits {
 		silent = nil
+	}
+	switch {
+	case p.Abandoned > 0:
+		return silent.clock(p.Abandoned, j.lostAfter()+settle)
+	case p.Ended < 0:
+		return forever
 	}
 	if len(p.Result.Output) > 0 { // its result may be too large for a link that its heartbeats pass
 		silent = silent.without(j.narrowed[p.Member])
@@ -295,7 +319,7 @@ func (j *judge) awaited(job *job, first *promise.Process) []span {
 		i := slices.IndexFunc(job.processes, func(p *promise.Process) bool { return p.Attempt.Execution == first.Attempt.Execution && p.Member == m })
 		if i >= 0 {
 			waited = append(waited, span{from, job.processes[i].Started})
-		} else {
+		} else if exposed := j.exposed(cmp.Or(first.Due, from-j.fresh)); j.reachable[m].touch(exposed, first.Started) || j.limping[m].touch(exposed, first.Started) || !onSchedule(first) {
 			waited = append(waited, span{from, j.turn(m, first.Started)})
 		}
 	}

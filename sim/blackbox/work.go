@@ -122,6 +122,9 @@ func (j *judge) retried(job *job) (all []work) {
 		case "user", "replaced", "deadline", "deleted":
 			continue
 		}
+		if p.Ended < p.Abandoned {
+			continue // it may have been reported
+		}
 		if lost(p) && job.OnLost != "" && job.OnLost != scenario.LostRetries {
 			continue
 		}

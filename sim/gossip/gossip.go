@@ -201,6 +201,12 @@ func (n *Node) ReceiveOfNamesake(from string, bytes []byte) {
 	}
 }
 
+// NameIsFree reports whether this node considers a member failed or left, and would accept another machine under its name.
+func (n *Node) NameIsFree(name string) bool {
+	p, ok := n.peers[name]
+	return ok && p.Status >= actors.MemberFailed
+}
+
 // answer responds to a packet.
 func (n *Node) answer(from string, p packet) {
 	switch p.kind {

@@ -107,7 +107,7 @@ func (s *Supervisor) begin(p *Process) {
 		return
 	}
 	p.step, p.ran = running, true
-	p.Result.Started = s.host.Wall()
+	p.Result.Started, p.startedAt = s.host.Wall(), s.host.Boot()
 	s.host.Started(p)
 	s.answer(p)
 	p.left = p.plan.Takes
@@ -242,6 +242,7 @@ func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
 	p.Result.Succeeded = reason == orrery.ReasonNone
 	p.Result.Finished = s.host.Wall()
 	if p.ran {
+		p.Result.Finished = p.Result.Started.Add(s.host.Boot() - p.startedAt)
 		p.Result.Output, p.Result.Truncated = tail(p.plan.Output)
 		p.Result.Results = p.plan.Results
 		s.host.Ended(p)
@@ -417,6 +418,7 @@ type Process struct {
 	fence     orrery.Fence
 	plan      Plan
 	step      step
+	startedAt time.Duration // by Boot
 	ran       bool
 	leased    bool
 	grace     time.Duration

@@ -137,7 +137,11 @@ func (w *calendarWalk) decided(d *decision) {
 	}
 	if d.undone {
 		w.checks++
-		w.follows(d, d.stamp, d.next, "undecided again, to be due at")
+		after := d.stamp
+		for due := w.oracle.next(after); due != 0 && due < d.next && w.job.hadFired(due, d.point); due = w.oracle.next(due) {
+			after = due // it fired early
+		}
+		w.follows(d, after, d.next, "undecided again, to be due at")
 		return
 	}
 	cursor := d.due - 1

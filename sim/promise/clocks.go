@@ -11,6 +11,9 @@ const (
 	// must notice, set its time, and revise the decisions that it made by the wrong time.
 	clockRecovery = 15 * time.Second
 
+	// glitch is how long most clocks may be wrong without any effect on a cluster that knows the time.
+	glitch = 8 * time.Second
+
 	// syncGrace is how long after its machine has booted a clock that is behind does not count.
 	syncGrace = 10 * time.Minute
 
@@ -38,11 +41,15 @@ func clocksDoNoHarm(t *checker) {
 
 func newTimekeeping(t *checker) *timekeeping {
 	w := &timekeeping{checker: t, skew: t.Config.WithDefaults().MaxClockSkew, unknowable: t.mostlyWrong()}
+	disturbed := join(t.disturbed())
+	w.unknowable = slices.DeleteFunc(w.unknowable, func(s span) bool {
+		return s.to-s.from < glitch+clockRecovery && !disturbed.touch(s.from, s.to) && t.raised(version7) < s.from
+	})
 	if from, to := t.Misled(); from < to {
 		w.unknowable = join(append(w.unknowable, span{from, to}))
 	}
 	for _, fail := range w.unknowable {
-		for _, d := range join(t.disturbed()) { // short-lived leaders have no time to correct it
+		for _, d := range disturbed { // short-lived leaders have no time to correct it
 			if d.from <= fail.to && fail.to < d.to {
 				w.unknowable = append(w.unknowable, span{fail.from, d.to})
 			}
@@ -334,6 +341,9 @@ func (w *timekeeping) decided(j *job, due int64, by time.Duration, decisions []*
 			w.violation(d.at, "%s was due at %s and decided at %s, %v later, although %s", j.name, moment(at), moment(d.at), d.at-at, although)
 		}
 		return
+	}
+	if j.hadFired(due, point{}) {
+		return // it fired early, which checkJob judges
 	}
 	w.violation(at, "%s was due at %s and was never decided, although %s", j.name, moment(at), although)
 }

@@ -6,11 +6,15 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 const (
 	// maxMissed limits how many missed due times one wrong decision adds.
 	maxMissed = 1000
+
+	// version7 of Apply never fires a due time again after the time has stepped back.
+	version7 = 7
 )
 
 // everyDueDecidedOnce walks through the log of each job and compares its decisions with
@@ -44,6 +48,7 @@ type dueWalk struct {
 	cursor   int64            // stamp up to which due times were checked
 	latest   int64            // the latest decided due time
 	missed   []missed
+	stepped  point // when due times were last made undecided
 }
 
 // missed is a due time without a decision so far.
@@ -158,7 +163,9 @@ func (w *dueWalk) requireUntil(until int64, at time.Duration, what string) {
 		if due == 0 || due > until {
 			break
 		}
-		w.missed = append(w.missed, missed{due, at, what})
+		if !w.stepped.happened() || !w.job.hadFired(due, w.stepped) { // else it fired early
+			w.missed = append(w.missed, missed{due, at, what})
+		}
 		w.cursor = due
 	}
 	w.cursor = max(w.cursor, until)
@@ -167,11 +174,12 @@ func (w *dueWalk) requireUntil(until int64, at time.Duration, what string) {
 // decided compares a decision with the due times.
 func (w *dueWalk) decided(d *decision) {
 	if d.undone {
-		w.cursor, w.latest = d.stamp, d.stamp
+		w.cursor, w.latest, w.stepped = d.stamp, d.stamp, d.point
 		return
 	}
 	for _, e := range d.elements {
 		w.checks++
+		w.firesOnce(d, e)
 		w.element(d, e)
 		w.latest = max(w.latest, e.due, e.to)
 	}
@@ -179,6 +187,33 @@ func (w *dueWalk) decided(d *decision) {
 	if _, paused := w.pausedDecision(d); w.version != nil && !paused { // else the promise paused checks it
 		w.checkPolicy(d)
 	}
+}
+
+// firesOnce checks that a due time fires unless it has before, whatever the clocks did.
+func (w *dueWalk) firesOnce(d *decision, e element) {
+	switch first := w.job.firedBefore(e.due, d.point); {
+	case e.passed && (!w.job.hadFired(e.due, d.point) || e.to != 0 && !w.job.hadFired(e.to, d.point)):
+		w.violation(d.at, "%s passed over %s at %s, which had not fired", w.job.name, moment(w.wall(e.due)), moment(d.at))
+	case e.execution != nil && first != nil && e.due > w.cursor: // else element reports it
+		w.violation(d.at, "%s was fired for %s at %s, and at %s before", w.job.name, moment(w.wall(e.due)), moment(d.at), moment(first.created.at))
+	}
+}
+
+// hadFired reports whether a due time had fired by a point in the log, or before the history.
+func (j *job) hadFired(due int64, p point) bool {
+	return j.firedBefore(due, p) != nil || store.HasFired(j.initial, due)
+}
+
+// firedBefore returns the execution that a due time had by a point in the log, or nil. One that had been
+// skipped without an attempt does not count.
+func (j *job) firedBefore(due int64, p point) *execution {
+	for _, x := range j.fired[due] {
+		skipped := x.outcome == orrery.OutcomeSkipped && len(x.attempts) == 0 && x.closed.before(p)
+		if x.created.before(p) && !skipped && !x.undone.before(p) {
+			return x
+		}
+	}
+	return nil
 }
 
 func (w *dueWalk) element(d *decision, e element) {

@@ -51,6 +51,9 @@ func (f *Fault) until(h *History) time.Duration {
 	return h.End
 }
 
+// Replaced is the verb of the fault that a namesake causes when gossip gives it the name.
+const Replaced = "replaced"
+
 // harmlessVerb is the fault that must have no effect on a cluster.
 const harmlessVerb = "namesake"
 

@@ -121,6 +121,7 @@ type Process struct {
 	Ended       time.Duration // < 0: still running at the end of the run
 	Result      orrery.Result // what the process did, with times by the member's clock
 	PowerLost   bool          // the power failed before its end could be reported
+	Abandoned   time.Duration // when its machine lost the member's name, before its end was acknowledged; 0: never
 }
 
 // Request is a request of a client, from the first try to the final answer.
@@ -197,7 +198,7 @@ type Fault struct {
 
 // Restarts reports whether the fault ends the agents of its members, which may start again.
 func (f Fault) Restarts() bool {
-	return slices.Contains([]string{"crash", "power-loss", "tear", "leave", "out-of-memory", "upgrade", "rolling-restart", "rekey"}, f.Verb)
+	return slices.Contains([]string{"crash", "power-loss", "tear", "leave", "out-of-memory", "upgrade", "rolling-restart", "rekey", Replaced}, f.Verb)
 }
 
 // Clock is the error of a machine's clocks from a given time on. At virtual time t, the wall

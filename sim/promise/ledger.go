@@ -79,6 +79,9 @@ type chainKey struct {
 
 // job has everything written and decided for one uid.
 type job struct {
+	fired   map[int64][]*execution // by due time
+	initial *orrerypb.JobState     // nil unless it existed before the history
+
 	uid        orrery.UID
 	name       string
 	created    int64      // stamp of the first write
@@ -152,11 +155,14 @@ type element struct {
 	to        int64 // 0: it fires
 	reason    orrery.Reason
 	catchUp   bool
-	execution *execution // nil for a span
+	passed    bool       // the state passed over it, as it had fired early
+	execution *execution // nil for a span, and if it was passed over
 }
 
 // execution is one firing of a job.
 type execution struct {
+	undone point // when a state before version 7 made its due time due again
+
 	id            orrery.ExecutionID
 	job           *job
 	version       *version // under which it was fired
@@ -374,7 +380,7 @@ func (r *reader) addExisting(view *orrerypb.JobView) {
 	j := &job{
 		uid: orrery.UID(record.GetUid()), name: record.GetJob().GetName(), created: record.GetCreatedNs(), keys: map[string]*booking{},
 		open: int(state.GetOpen()), ended: orrery.Outcome(state.GetLastOutcome()),
-		trouble: orrery.News(state.GetTrouble()), missed: state.GetMissedNs(),
+		trouble: orrery.News(state.GetTrouble()), missed: state.GetMissedNs(), fired: map[int64][]*execution{}, initial: state,
 	}
 	v := &version{point: r.point, job: j, number: record.GetVersion(), def: withCompat(wire.ToJob(record.GetJob()), r.config), config: r.config, toggle: true, next: state.GetNextNs()}
 	if v.calendars = r.catalogAt(r.point).calendars; v.next != 0 {

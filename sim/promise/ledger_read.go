@@ -163,6 +163,10 @@ func (r *reader) event(e *orrerypb.Event) {
 		j := r.job(e)
 		r.revive(j)
 		j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: e.GetNextNs(), version: j.current(), config: r.config, paused: r.paused})
+	case store.EventPassedOver:
+		r.decided(r.job(e), element{
+			due: e.GetDueNs(), to: e.GetSkippedToNs(), reason: orrery.Reason(e.GetReason()), passed: true, catchUp: orrery.CauseKind(e.GetCause()) == orrery.CauseCatchUp,
+		})
 	case store.EventDueMoved:
 		r.moved(r.job(e), e)
 	case store.EventClockSet:
@@ -288,6 +292,13 @@ func (r *reader) moved(j *job, e *orrerypb.Event) {
 	}
 	j.updated = min(j.updated, r.stamp)
 	j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: next, undone: true})
+	if r.raised < version7 { // it fires them again
+		for _, x := range j.executions {
+			if x.due > r.stamp && !x.undone.happened() {
+				x.undone = r.point
+			}
+		}
+	}
 }
 
 // job returns the job of an event.
@@ -295,7 +306,7 @@ func (r *reader) job(e *orrerypb.Event) *job {
 	uid := orrery.UID(e.GetUid())
 	j := r.byUID[uid]
 	if j == nil {
-		j = &job{uid: uid, name: e.GetJob(), created: e.GetAtNs(), keys: map[string]*booking{}}
+		j = &job{uid: uid, name: e.GetJob(), created: e.GetAtNs(), keys: map[string]*booking{}, fired: map[int64][]*execution{}}
 		r.byUID[uid] = j
 		r.jobs = append(r.jobs, j)
 		r.alive++
@@ -431,6 +442,7 @@ func (r *reader) created(e *orrerypb.Event) {
 			r.facts = append(r.facts, fact{point: r.point, repair: x})
 		}
 	case orrery.CauseScheduled, orrery.CauseCatchUp:
+		x.job.fired[x.due] = append(x.job.fired[x.due], x)
 		r.decided(x.job, element{due: x.due, catchUp: x.cause == orrery.CauseCatchUp, execution: x})
 	}
 }

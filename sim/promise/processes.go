@@ -358,6 +358,8 @@ func (t *checker) checkRecord(a *attempt, p *Process) {
 		fail("as %s, but its process died at %s in a power loss on %s", resultText(result), moment(p.Ended), p.Member)
 	case differ(result, p.Result) != "":
 		fail("with %s", differ(result, p.Result))
+	case !result.Started.IsZero() && !p.PowerLost && (result.Finished.Sub(result.Started)-(p.Ended-p.Started)).Abs() > time.Second+(p.Ended-p.Started)/4 && !t.API:
+		fail("with a run time of %v, but its process ran %s", result.Finished.Sub(result.Started), t.span(p)) // more than clocks may drift
 	case a.outcome != orrery.OutcomeLost && (a.outcome == orrery.OutcomeSucceeded) != p.Result.Succeeded:
 		fail("with outcome %d, but its process %s", a.outcome, resultText(p.Result))
 	}
@@ -394,7 +396,7 @@ func resultText(r orrery.Result) string {
 // member that the last heal left broken.
 func (t *checker) checkResultRecorded(a *attempt, p *Process) {
 	t.checks++
-	if a.ended.happened() || p.PowerLost || p.until() > t.requiredUntil() || !t.InCore(p.Member) {
+	if a.ended.happened() || p.PowerLost || p.Abandoned > 0 || p.until() > t.requiredUntil() || !t.InCore(p.Member) {
 		return
 	}
 	switch {

@@ -395,7 +395,7 @@ func (m *member) ports() actors.Ports {
 		Membership: m.gossip,
 		Sources:    m.sources,
 		Executor: actors.ExecutorBoot{
-			Processes: m.found, Former: m.former, Slots: m.slots(), Resources: m.resources(), Executors: m.executors,
+			Processes: m.found, Former: m.former, Lineage: m.dir.Lineage(), Slots: m.slots(), Resources: m.resources(), Executors: m.executors,
 			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(), RunAs: m.cfg.RunAs, Scoped: m.file.get().Scoped,
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -278,7 +279,7 @@ func FromRuns(runs []*orrerypb.Run) []Run {
 			all[i].At = wire.Time(r.GetClosedNs())
 		}
 		if r.GetStartedNs() != 0 {
-			all[i].Took = max(0, time.Duration(r.GetClosedNs()-r.GetStartedNs()).Round(time.Millisecond).Seconds())
+			all[i].Took = max(0, time.Duration(cmp.Or(r.GetTookNs(), r.GetClosedNs()-r.GetStartedNs())).Round(time.Millisecond).Seconds())
 		}
 	}
 	return all

@@ -42,6 +42,7 @@ type Status struct {
 	AllFailed   int             `json:"all_failed_jobs" doc:"total number of failed jobs"`
 	Unplaced    []UnplacedJob   `json:"unplaced_jobs,omitempty" doc:"enabled jobs whose latest due time found no member"`
 	AllUnplaced int             `json:"all_unplaced_jobs,omitempty" doc:"total number of unplaced jobs"`
+	Early       []EarlyJob      `json:"early_jobs,omitempty" doc:"jobs that ran before their due times because the cluster's time was ahead"`
 	Next        []UpcomingStart `json:"next" doc:"next due times"`
 }
 
@@ -78,6 +79,20 @@ type FailedJob struct {
 type UnplacedJob struct {
 	Job string `json:"job"`
 	Why string `json:"why" doc:"current reason"`
+}
+
+// EarlyJob is a job that ran before its due times. They do not fire again unless that is requested.
+type EarlyJob struct {
+	Job      string    `json:"job"`
+	FirstDue time.Time `json:"first_due"`
+	LastDue  time.Time `json:"last_due"`
+}
+
+// Rerun says how the early runs of a job are repeated.
+type Rerun struct {
+	Job      string    `json:"job"`
+	Backfill string    `json:"backfill,omitempty" doc:"runs the due times that have passed, up to the latest 512; absent if none has"`
+	Next     time.Time `json:"next,omitzero" doc:"the job's next due time; those that are still ahead fire again when they come"`
 }
 
 // UpcomingStart is a future due time.

@@ -129,6 +129,11 @@ func (c *Client) SetEnabled(ctx context.Context, name string, enabled bool) (job
 	return job, c.do(ctx, http.MethodPost, jobPath(name, verb), nil, &job)
 }
 
+// RerunEarly repeats the runs of a job that came before their due times.
+func (c *Client) RerunEarly(ctx context.Context, name string) (rerun api.Rerun, err error) {
+	return rerun, c.do(ctx, http.MethodPost, jobPath(name, "rerun-early"), nil, &rerun)
+}
+
 // Run starts an execution and returns its ID.
 func (c *Client) Run(ctx context.Context, name string) (execution string, err error) {
 	return c.RunWith(ctx, name, "", nil)

@@ -8,20 +8,22 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
 
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/durable"
 )
 
 // Dir is the data directory of a member, locked for this agent.
 type Dir struct {
-	unlock func() error
-	db     *bbolt.DB
-	last   uint64      // the latest incarnation; 0: none
-	file   os.FileInfo // of db, when it was opened
+	unlock  func() error
+	db      *bbolt.DB
+	lineage []uint64    // the latest incarnations, ascending
+	file    os.FileInfo // of db, when it was opened
 }
 
 // Open locks a data directory, creating it if needed. The error says which process uses the directory, what is
@@ -35,10 +37,10 @@ func Open(dir string) (*Dir, error) {
 		return nil, err
 	}
 	path := filepath.Join(dir, fileName)
-	db, last, err := openFile(path)
+	db, lineage, err := openFile(path)
 	if err == nil {
 		file, _ := os.Stat(path) // if nil, Intact only detects a deletion
-		return &Dir{unlock: unlock, db: db, last: last, file: file}, nil
+		return &Dir{unlock: unlock, db: db, lineage: lineage, file: file}, nil
 	}
 	_ = unlock()
 	if errors.Is(err, os.ErrPermission) {
@@ -64,16 +66,23 @@ func withoutPath(err error) error {
 // Incarnation durably starts a new incarnation of the agent and returns its number. It is higher than all
 // previous ones and at least now in Unix seconds, so it increases even if the directory was lost.
 func (d *Dir) Incarnation(now time.Time) (uint64, error) {
-	next := max(uint64(max(now.Unix(), 1)), d.last+1)
-	if err := writeLast(d.db, next); err != nil {
+	next := uint64(max(now.Unix(), 1))
+	if d.Used() {
+		next = max(next, slices.Max(d.lineage)+1)
+	}
+	lineage := append(slices.Clone(d.lineage[max(0, len(d.lineage)-actors.MaxLineage+1):]), next)
+	if err := writeLineage(d.db, lineage); err != nil {
 		return 0, fmt.Errorf("store incarnation %d: %w", next, err)
 	}
-	d.last = next
+	d.lineage = lineage
 	return next, nil
 }
 
+// Lineage returns the latest incarnations that ran in the directory, ascending. The slice must not be modified.
+func (d *Dir) Lineage() []uint64 { return d.lineage }
+
 // Used reports whether an agent has run in the directory before. Call it before [Dir.Incarnation].
-func (d *Dir) Used() bool { return d.last > 0 }
+func (d *Dir) Used() bool { return len(d.lineage) > 0 }
 
 // HasNotes reports whether the previous agent belonged to the first release and recorded attempts
 // here. Call it before [Dir.Incarnation].
@@ -103,36 +112,37 @@ func (d *Dir) Close() error { return errors.Join(d.db.Close(), d.unlock()) }
 // The file is shared with the first release, which also kept notes of attempts in it.
 const (
 	fileName       = "member.db"
-	memberBucket   = "member"  // the bucket with incarnationKey
-	notesBucket    = "records" // the bucket of the first release
-	incarnationKey = "incarnation"
+	memberBucket   = "member"      // the bucket with incarnationKey
+	notesBucket    = "records"     // the bucket of the first release
+	incarnationKey = "incarnation" // the latest one; older releases write only this key
+	lineageKey     = "lineage"     // the ones before it
 )
 
-// openFile opens or creates a file and reads the latest incarnation.
-func openFile(path string) (db *bbolt.DB, last uint64, err error) {
+// openFile opens or creates a file and reads the latest incarnations.
+func openFile(path string) (db *bbolt.DB, lineage []uint64, err error) {
 	// In a damaged file, bbolt panics on invalid pages, and pages beyond the end of the file cause a memory
 	// fault.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if what := recover(); what != nil {
-			db, last, err = nil, 0, fmt.Errorf("it is damaged: %v", what)
+			db, lineage, err = nil, nil, fmt.Errorf("it is damaged: %v", what)
 		}
 	}()
 	if err = makeFile(path); err == nil {
 		db, err = openBolt(path)
 	}
 	if err != nil {
-		return nil, 0, withoutPath(err)
+		return nil, nil, withoutPath(err)
 	}
 	err = db.View(func(tx *bbolt.Tx) error {
 		if b := tx.Bucket([]byte(memberBucket)); b != nil {
-			if value := b.Get([]byte(incarnationKey)); len(value) == 8 {
-				last = binary.BigEndian.Uint64(value)
+			for value := slices.Concat(b.Get([]byte(lineageKey)), b.Get([]byte(incarnationKey))); len(value) >= 8; value = value[8:] {
+				lineage = append(lineage, binary.BigEndian.Uint64(value))
 			}
 		}
 		return nil
 	})
-	return db, last, err
+	return db, lineage, err
 }
 
 func openBolt(path string) (*bbolt.DB, error) {
@@ -157,15 +167,20 @@ func makeFile(path string) error {
 	return durable.SyncFolder(filepath.Dir(path))
 }
 
-// writeLast durably writes the latest incarnation.
-func writeLast(db *bbolt.DB, incarnation uint64) error {
+// writeLineage durably writes the latest incarnations, at least one.
+func writeLineage(db *bbolt.DB, lineage []uint64) error {
+	var value []byte
+	for _, incarnation := range lineage {
+		value = binary.BigEndian.AppendUint64(value, incarnation)
+	}
+	last := len(value) - 8
 	return db.Update(func(tx *bbolt.Tx) error {
 		_ = tx.DeleteBucket([]byte(notesBucket)) // most files have none
 		b, err := tx.CreateBucketIfNotExists([]byte(memberBucket))
 		if err != nil {
 			return err
 		}
-		return b.Put([]byte(incarnationKey), binary.BigEndian.AppendUint64(nil, incarnation))
+		return errors.Join(b.Put([]byte(lineageKey), value[:last]), b.Put([]byte(incarnationKey), value[last:]))
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/disk"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
@@ -56,6 +58,25 @@ func TestIncarnationGrows(t *testing.T) {
 		got, err := r.Incarnation(s.at)
 		if err != nil || got != s.want {
 			t.Fatalf("at %v: incarnation %d, %v; want %d", s.at.Unix(), got, err, s.want)
+		}
+		if err := r.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestLineageHasTheLatestIncarnations(t *testing.T) {
+	dir := t.TempDir()
+	var all []uint64
+	for range actors.MaxLineage + 2 {
+		r := open(t, dir)
+		incarnation, err := r.Incarnation(time.Unix(1_800_000_000, 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, incarnation)
+		if want := all[max(0, len(all)-actors.MaxLineage):]; !slices.Equal(r.Lineage(), want) {
+			t.Fatalf("lineage %v, want %v", r.Lineage(), want)
 		}
 		if err := r.Close(); err != nil {
 			t.Fatal(err)
@@ -203,6 +224,9 @@ func TestAFileOfTheFirstReleaseOpens(t *testing.T) {
 	r := open(t, dir)
 	if got, err := r.Incarnation(time.Unix(1, 0)); got != 10 || err != nil {
 		t.Fatalf("incarnation %d, %v; want 10", got, err)
+	}
+	if got := r.Lineage(); !slices.Equal(got, []uint64{9, 10}) {
+		t.Errorf("lineage %v: it does not vouch for the agent of the first release", got)
 	}
 	if err := r.Close(); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // history is the history of a job's schedule.
@@ -72,8 +73,11 @@ func (h history) find(due time.Time, all []*orrerypb.ExecutionRecord) (found *or
 		if x.GetUid() != h.State.GetUid() || x.GetDueNs() != at && !within {
 			continue
 		}
-		// The lowest id is the original decision; later ones are backfills.
-		if found == nil || x.GetId() < found.GetId() {
+		if x.GetEarly() && (x.GetSkippedToNs() != 0 || !store.HasFired(h.State, at)) {
+			continue // it is due again
+		}
+		// The lowest id is the original decision; later ones are backfills. A repetition replaces an early run.
+		if found == nil || x.GetId() < found.GetId() && (!x.GetEarly() || found.GetEarly()) {
 			found = x
 		}
 	}
@@ -105,6 +109,9 @@ func (h history) explain(d dueTime) api.Why {
 // whyNoExecution explains why a due time has no execution.
 func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 	i, at := h.versionAt(due), h.formatDue(due)
+	if first, _ := store.EarlyRuns(h.State, h.Now); !first.IsZero() && store.RanEarly(h.State, due.UnixNano()) {
+		return fmt.Sprintf("It ran early for %s, because the cluster's time was ahead. %s", at, howToRerun(h.State)), rule{}
+	}
 	if i < 0 {
 		oldest := h.Versions[len(h.Versions)-1]
 		if created := wire.Time(oldest.GetCreatedNs()); !due.After(created) {

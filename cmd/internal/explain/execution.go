@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Lines formats an explanation for a terminal.
@@ -384,6 +385,10 @@ func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, jo
 	cancelReason := orrery.Reason(r.GetCancelling())
 	switch orrery.State(s.GetState()) {
 	case orrery.StateRunning:
+		if store.IsOrphaned(s) {
+			return fmt.Sprintf("It may still run on the machine that had the name %s before: %s.", s.GetMember(), endOfOrphan(r, job.OnLost)),
+				ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+		}
 		if cancelReason != "" {
 			return fmt.Sprintf("It is being stopped on %s%s.", s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
 		}
@@ -448,6 +453,21 @@ func (c Cluster) whySilent(member string, job orrery.Job) (sentence string, deci
 		return sentence + ", and the job waits for it to return", ruleOf("on_lost", job.OnLost, false)
 	}
 	return sentence + fmt.Sprintf(": the attempt will be declared lost after %s without contact", text.FormatDuration(c.Config.WithDefaults().LostAfter)), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+}
+
+// EndOfOrphan says how an execution with an orphaned attempt ends. job is nil if it was deleted.
+func EndOfOrphan(r *orrerypb.ExecutionRecord, job *orrerypb.JobView) string {
+	if job == nil {
+		return endOfOrphan(r, orrery.OnLostWait) // a cancel is right for any job
+	}
+	return endOfOrphan(r, JobThen(job, r).OnLost)
+}
+
+func endOfOrphan(r *orrerypb.ExecutionRecord, policy orrery.OnLost) string {
+	if policy != orrery.OnLostWait {
+		return "it counts as lost when that machine's lease has run out"
+	}
+	return fmt.Sprintf("make sure that machine is off, then run orrery execution cancel %d", r.GetId())
 }
 
 // whyRetried explains why a running or successful attempt is a retry.

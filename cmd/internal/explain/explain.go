@@ -2,7 +2,7 @@
 // time that has no execution. It produces the sentences of orrery why and of notifications.
 //
 // execution.go explains executions, due.go due times without one, time.go calendars, pauses and dates, run.go
-// bookings, values, repairs and resources, elsewhere.go runs that pings report, and this file parents that did not start a job. The clause for each reason comes from
+// bookings, values, repairs and resources, elsewhere.go runs that pings report, early.go runs by a wrong clock, and this file parents that did not start a job. The clause for each reason comes from
 // [api.DescribeReason]. The package reads the cluster only through [State].
 package explain
 
@@ -58,7 +58,7 @@ func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	}
 	job := JobThen(view, r)
 	why := c.describe(r, job)
-	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) + c.aboutAwaited(r) + aboutOrigin(r) + c.aboutValues(r)
+	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) + c.aboutAwaited(r) + c.aboutEarly(r, view.GetState()) + aboutOrigin(r) + c.aboutValues(r)
 	if deleted {
 		why.Rule, why.Unsaid, why.Place = "", false, ""
 	}
@@ -86,6 +86,7 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 	if err != nil || at != "" {
 		return why, err
 	}
+	why.Text += c.aboutEarlyRuns(view.GetState(), why.Due)
 	if state := view.GetState(); state.GetBookings() > 0 {
 		why.Text += fmt.Sprintf(" Bookings that wait: %d, the first for %s.", state.GetBookings(), formatNanos(state.GetBookedNs()))
 		why.Text += c.aboutHeldBookings(view)

@@ -146,6 +146,8 @@ func actionOf(r *orrerypb.Request) (action, on string) {
 		return "repair_execution", api.FormatID(b.Repair.GetExecution())
 	case *orrerypb.Request_WriteNamed:
 		return "write_" + b.WriteNamed.GetNamed().GetKind(), b.WriteNamed.GetNamed().GetName()
+	case *orrerypb.Request_RerunEarly:
+		return store.ActionRerunEarly, b.RerunEarly.GetName()
 	case *orrerypb.Request_ClearHistory:
 		return store.ActionClearHistory, b.ClearHistory.GetName()
 	case *orrerypb.Request_Cancel:

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -189,7 +190,7 @@ func cellOf(x *orrerypb.ExecutionRecord) api.ChainCell {
 	part := parts[max(0, slices.IndexFunc(parts, decides))]
 	cell := api.ChainCell{ID: part.ID, State: part.State, Reason: part.Reason, ExitCode: part.ExitCode}
 	if x.GetStartedNs() != 0 && x.GetClosedNs() != 0 {
-		cell.Took = wire.Time(x.GetClosedNs()).Sub(wire.Time(x.GetStartedNs())).Seconds()
+		cell.Took = time.Duration(cmp.Or(x.GetTookNs(), x.GetClosedNs()-x.GetStartedNs())).Seconds()
 	}
 	return cell
 }

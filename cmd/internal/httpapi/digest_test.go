@@ -172,7 +172,7 @@ var eventsAndDigests = []struct {
 	outcome orrery.Outcome
 	want    string
 }{
-	{strings.Join([]string{store.EventJobPut, store.EventJobDeleted, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventHistoryCleared}, " "), 0, "job"},
+	{strings.Join([]string{store.EventJobPut, store.EventJobDeleted, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventDueAgain, store.EventRanEarly, store.EventHistoryCleared}, " "), 0, "job"},
 	{strings.Join([]string{store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised, store.EventSecretSet, store.EventSecretRemoved}, " "), 0, "cluster"},
 	{store.EventExecutionCreated, 0, "queued created"}, {store.EventExecutionReady, 0, "queued"},
 	{store.EventAttemptAssigned, 0, "running started"}, {store.EventAttemptEnded, 0, "running"}, {store.EventAttemptLost, 0, "running"},

@@ -124,7 +124,7 @@ type jobFilter struct {
 	Owner    string            `query:"owner"`
 	Executor string            `query:"executor"`
 	Running  bool              `query:"running" doc:"only jobs with a running execution"`
-	Status   string            `query:"status" values:"success,failed,partially_failed,cancelled,untriggered,unplaced" doc:"outcome of the last execution; unplaced: no member was found for the latest due time"`
+	Status   string            `query:"status" values:"success,failed,partially_failed,cancelled,untriggered,unplaced,early" doc:"outcome of the last execution; early: it ran before its due time within the last day; unplaced: no member was found for the latest due time"`
 	Disabled string            `query:"disabled" enum:"true,false"`
 	Metadata map[string]string `query:"metadata" doc:"required value of this metadata key"`
 	Labels   map[string]string `query:"labels" doc:"required value of this label"`

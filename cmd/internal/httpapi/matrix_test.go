@@ -193,6 +193,7 @@ type cell struct {
 	prepare func(w *teams, r room) string
 	undo    string      // a path to POST to afterwards
 	needs   orrery.Role // if it is more than the operation's role
+	futile  bool        // there is nothing to act on, so an allowed call ends with 409
 	always  bool        // the status is 200 even if the answer is a refusal
 	person  bool        // tokens of the cluster cannot do it
 	cluster bool        // it needs its role in the whole cluster, although the operation does not say so
@@ -267,7 +268,8 @@ var cells = map[string]cell{
 	"clearHistory": {path: "/v1/jobs/%-spare/executions", prepare: func(w *teams, r room) string {
 		return spare(w, r) + w.run(r.fill("%-spare"), "?wait=1m")
 	}},
-	"runJob": {path: "/v1/jobs/%-spare", prepare: spare}, "runJobToo": {path: "/v1/jobs/%-job/run"},
+	"rerunEarly": {futile: true},
+	"runJob":     {path: "/v1/jobs/%-spare", prepare: spare}, "runJobToo": {path: "/v1/jobs/%-job/run"},
 
 	"getJob": {}, "chainOfJob": {}, "runsOfChain": {}, "nextOfJob": {}, "whyDue": {}, "listExecutionsOfJob": {}, "versionsOfJob": {}, "definitionOfJob": {},
 	"outlookOfJob": {path: "/v1/jobs/%-held/outlook"},
@@ -434,7 +436,9 @@ func (w *teams) check(m *member, who credential, op httpapi.Operation, c cell, r
 	}
 	switch code := answer.Code; {
 	case op.Public:
-	case may && code >= 300 && op.ID != "isLeader":
+	case c.futile && may != (code == http.StatusConflict):
+		fail("wrong status")
+	case may && code >= 300 && !c.futile && op.ID != "isLeader":
 		fail("refused")
 	case !may && (code == http.StatusUnauthorized) != (who.rights == nil):
 		fail("wrong status")

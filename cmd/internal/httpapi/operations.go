@@ -167,6 +167,7 @@ var operations = slices.Concat([]operation{
 	{method: "POST", path: "/v1/jobs/{job}/toggle", id: "toggleJob", summary: "enable a disabled job, disable an enabled one", needs: writeScope, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).toggleJob)},
 	{method: "POST", path: "/v1/jobs/{job}/enable", id: "enableJob", summary: "enable a job", needs: writeScope, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).enableJob)},
 	{method: "POST", path: "/v1/jobs/{job}/disable", id: "disableJob", summary: "disable a job; it can still be run manually", needs: writeScope, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).disableJob)},
+	{method: "POST", path: "/v1/jobs/{job}/rerun-early", id: "rerunEarly", summary: "repeat the runs that came early because the cluster's time was ahead", needs: runScope, response: typeOf[api.Rerun](), common: prettyWrite, handler: plain((*API).rerunEarly)},
 	{method: "GET", path: "/v1/jobs/{job}/chain", id: "chainOfJob", summary: "the jobs connected to a job through needs and wait_for, nearest first, with their latest starts", needs: readScope, response: typeOf[api.Chain](), common: prettyRead, handler: plain((*API).chain)},
 	{method: "GET", path: "/v1/jobs/{job}/next", id: "nextOfJob", summary: "the next due times", needs: readScope, response: typeOf[[]api.Occurrence](), common: prettyRead, handler: withParams((*API).nextOfJob)},
 

@@ -94,7 +94,7 @@ func (a *API) buildStatus(c *call, detailed bool) api.Status {
 	}
 	a.addMembers(c, &s, standing.TooOld)
 	addFailed := func(c *call, s *api.Status) error { return a.addFailed(c, s, detailed) }
-	for _, part := range []func(*call, *api.Status) error{a.addCatalog, a.addDropped, a.addResources, a.addNext, addFailed, a.addUnplaced, a.addStuck, a.addBothSides, a.addScopes, a.addSuspects} {
+	for _, part := range []func(*call, *api.Status) error{a.addCatalog, a.addDropped, a.addResources, a.addNext, addFailed, a.addUnplaced, a.addStuck, a.addOrphans, a.addEarly, a.addBothSides, a.addScopes, a.addSuspects} {
 		if err := part(c, &s); err != nil {
 			s.JobsUnknown = true
 			if s.Leader != "" { // otherwise the reason was already reported

@@ -146,7 +146,11 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 		o.log.Info(logMessages[e.GetKind()], "name", e.GetName(), "version", e.GetVersion())
 	case store.EventClockSet:
 		o.log.Warn(logMessages[e.GetKind()], "by", time.Duration(e.GetForNs()))
-	case store.EventDueMoved:
+	case store.EventRanEarly:
+		o.log.Warn(logMessages[e.GetKind()], job, "from", wire.Time(e.GetDueNs()), "to", wire.Time(e.GetSkippedToNs()))
+	case store.EventAttemptOrphaned:
+		o.log.Warn(logMessages[e.GetKind()], job, execution, "member", e.GetMember())
+	case store.EventDueMoved, store.EventDueAgain:
 		o.log.Info(logMessages[e.GetKind()], job, "from", wire.Time(e.GetDueNs()), "to", wire.Time(e.GetNextNs()))
 	case store.EventSkipped:
 		o.log.Info(logMessages[e.GetKind()], job, execution, "reason", e.GetReason())
@@ -185,6 +189,9 @@ var logMessages = map[string]string{
 	store.EventVersionRaised:   "state upgraded to the newest version that all servers support: they can no longer be downgraded to a release without it",
 	store.EventClockSet:        "cluster time adjusted: it differed from the clocks of most members",
 	store.EventDueMoved:        "next due time moved: a calendar, the time zone or its rules changed, or the cluster's time had been ahead",
+	store.EventRanEarly:        "job ran early because the cluster's time was ahead: these due times do not fire again, unless you run orrery job rerun-early",
+	store.EventDueAgain:        "next due time moved back to repeat early runs",
+	store.EventAttemptOrphaned: "another machine has taken the name of a member that may still run an attempt",
 	store.EventSkipped:         "execution skipped",
 	store.EventAttemptLost:     "attempt lost",
 	store.EventExecutionClosed: "execution ended",

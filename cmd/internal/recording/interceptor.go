@@ -55,6 +55,7 @@ func (w *interceptor) Incarnation() uint64 { return w.env.Incarnation() }
 func (w *interceptor) Now() time.Time {
 	if w.now.IsZero() {
 		w.now = w.env.Now()
+		w.Boot() // shows whether the wall clock has jumped
 	}
 	return w.now
 }

@@ -30,8 +30,9 @@ type Options struct {
 // Step is one message handled by an actor.
 type Step struct {
 	N       uint64
-	Cause   uint64    // the step that sent the message; 0 for external input
-	At      time.Time // by the member's clock, when last read
+	Cause   uint64        // the step that sent the message; 0 for external input
+	At      time.Time     // by the member's clock, when last read, without its jumps since the first step
+	Jumped  time.Duration // the sum of those jumps
 	Actor   string
 	Message any      // nil if only its type is known
 	Name    string   // type of the message
@@ -190,6 +191,8 @@ type player struct {
 	restored map[uint64][]byte        // restored snapshots, by step
 	now      time.Time                // last reading
 	boot     time.Duration
+	booted   time.Time     // by the last readings of both clocks; zero: there were none
+	jumped   time.Duration // see Step
 	over     bool
 	out      Outcome
 }
@@ -344,13 +347,14 @@ func (p *player) play(s *recordedStep) {
 	}
 	if s.now != 0 {
 		p.now = p.wall(s.now)
+		p.noteJump(s.boot)
 	}
 	if p.out.From.IsZero() {
 		p.out.From = p.now
 	}
 	p.out.To = p.now
 	p.out.Steps++
-	step := Step{N: s.n, Cause: s.cause, Actor: p.layout.Actors[s.actor], At: p.now}
+	step := Step{N: s.n, Cause: s.cause, Actor: p.layout.Actors[s.actor], At: p.now.Add(-p.jumped), Jumped: p.jumped}
 	if p.playback != nil {
 		p.playBack(s, &step)
 	} else {
@@ -359,6 +363,22 @@ func (p *player) play(s *recordedStep) {
 	if p.opts.Each != nil && !p.opts.Each(step) {
 		p.over = true
 	}
+}
+
+// minJump is the smallest difference between a member's two clocks that counts as a jump. It can stall between
+// its readings of them; then the next step shows the opposite jump.
+const minJump = 100 * time.Millisecond
+
+// noteJump compares the wall clock of a step with its boot-time clock, which is 0 if it was not recorded.
+func (p *player) noteJump(boot time.Duration) {
+	if boot == 0 {
+		return
+	}
+	booted := p.now.Add(-boot)
+	if jump := booted.Sub(p.booted); !p.booted.IsZero() && jump.Abs() >= minJump {
+		p.jumped += jump
+	}
+	p.booted = booted
 }
 
 // repeat sends an actor a recorded message and compares its acts.

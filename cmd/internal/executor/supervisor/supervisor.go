@@ -69,6 +69,7 @@ type process struct {
 	started    chan struct{} // closed when task is set
 	timers     []*time.Timer // for the timeout and KILL
 	leaseTimer *time.Timer   // the next check of the lease
+	startedAt  time.Duration // by the boot-time clock; 0: not started, or by an earlier supervisor
 	result     orrery.Result // set once recording
 	failure    string        // why it failed, in one line; set once recording
 }
@@ -104,6 +105,7 @@ type Supervisor struct {
 	done         chan struct{} // closed when it should end
 	idle         time.Duration // how long it stays without an agent and processes
 	survivors    []string      // processes of an earlier supervisor that it may not end
+	now          func() time.Time
 	boot         func() time.Duration
 	onUnrecorded func() // called when the start of an attempt is missing from the journal
 
@@ -172,7 +174,7 @@ func (s *Supervisor) Close() { s.journal.close() }
 // newSupervisor returns a supervisor with the content of a journal. It does not listen yet.
 func newSupervisor(release string, log *slog.Logger, kinds map[string]task.Planner, j *journal, dir *spool.Dir, idle time.Duration) *Supervisor {
 	s := &Supervisor{
-		release: release, log: log, executors: kinds, journal: j, spool: dir, idle: idle, boot: host.Boot, onUnrecorded: func() {},
+		release: release, log: log, executors: kinds, journal: j, spool: dir, idle: idle, now: time.Now, boot: host.Boot, onUnrecorded: func() {},
 		processorTimeout: defaultProcessorTimeout,
 		startSlots:       make(chan struct{}, maxStarting), done: make(chan struct{}),
 		processes: map[orrery.Fence]*process{}, settings: &supervisorpb.Settings{}, conns: map[net.Conn]bool{},
@@ -249,7 +251,7 @@ func (s *Supervisor) launch(p *process) {
 		s.end(p, orrery.ReasonStartFailed, task.Exit{Code: task.ExitNotStarted, Message: err.Error()})
 	default:
 		p.step, p.timeout, p.cleanUp = starting, shorter(p.timeout, plan.Timeout), plan.CleanUp
-		p.result.Started = time.Now().Round(0)
+		p.result.Started, p.startedAt = s.now().Round(0), s.boot()
 		s.recordChange(p)
 	}
 	proceed := p.step == starting
@@ -444,9 +446,13 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	p.step = recording
 	p.result.Reason, p.result.ExitCode, p.result.Results = reason, e.Code, e.Results
 	p.result.Succeeded = reason == orrery.ReasonNone
-	p.result.Finished = time.Now().Round(0)
-	if e.At.After(p.result.Started) {
+	switch {
+	case p.startedAt != 0: // the wall clock may have jumped since
+		p.result.Finished = p.result.Started.Add(s.boot() - p.startedAt)
+	case e.At.After(p.result.Started):
 		p.result.Finished = e.At
+	default:
+		p.result.Finished = s.now().Round(0)
 	}
 	if reason == orrery.ReasonStartFailed {
 		p.result.Started = time.Time{}

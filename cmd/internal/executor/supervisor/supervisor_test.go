@@ -138,6 +138,26 @@ func TestLeaseExpiresWhileMachineSleeps(t *testing.T) {
 	}
 }
 
+func TestRunTimeIgnoresTheWallClock(t *testing.T) {
+	for _, jump := range []time.Duration{4 * time.Hour, -4 * time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBubble(t)
+			defer b.over()
+			b.slept.Store(int64(time.Hour)) // the machine has been up for a while
+			b.order(func() { b.setLease(2 * time.Hour) })
+			b.run(1, "heeds", time.Minute, time.Second)
+			b.order(func() { b.now = func() time.Time { return time.Now().Add(jump) } })
+			time.Sleep(time.Minute)
+			if reason := b.reason(1); reason != orrery.ReasonTimeout {
+				t.Fatalf("after its timeout: %q", reason)
+			}
+			if r := b.processes[1].result; r.Finished.Sub(r.Started) != time.Minute {
+				t.Errorf("a minute with a jump by %v took %v", jump, r.Finished.Sub(r.Started))
+			}
+		})
+	}
+}
+
 // done is an attempt that has already exited when it is terminated.
 type done struct{}
 
@@ -149,7 +169,7 @@ func TestStopAfterExitKeepsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBubble(t)
 		defer b.over()
-		b.order(func() { b.setLease(time.Hour) })
+		b.order(func() { b.setLease(2 * time.Hour) })
 		begins := make(chan struct{})
 		b.executors["quick"] = func(*orrerypb.RunAttempt, *supervisorpb.Settings) (task.Plan, error) {
 			return task.Plan{Start: func(_ *task.Output, ended func(task.Exit)) (task.Task, error) {
@@ -251,7 +271,7 @@ func TestDetachedAttemptIsResumed(t *testing.T) {
 			}
 			b := newBubble(t)
 			b.executors["detached"] = detached
-			b.order(func() { b.setLease(time.Hour) })
+			b.order(func() { b.setLease(2 * time.Hour) })
 			b.run(1, "detached", time.Minute, time.Second)
 			time.Sleep(40 * time.Second)
 			next := func() {

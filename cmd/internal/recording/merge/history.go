@@ -187,14 +187,19 @@ func (r *Run) commit(h *promise.History, state *store.State, start time.Duration
 
 // stamp corrects the times of entries that were seen late: on a follower, or when they were reapplied.
 func (r *Run) stamp(commits []promise.Commit) {
+	var stepped time.Duration // the cluster's time, before the current commit
+	for i := range commits {
+		stepped += stepOf(&commits[i])
+	}
 	for i := len(commits) - 1; i >= 0; i-- {
 		c := &commits[i]
+		stepped -= stepOf(c)
 		late := stale
 		if !r.ledBy(r.entries[c.Index]) {
 			late = 0
 		}
 		for _, command := range c.Entry.GetCommands() {
-			if stamped := r.since(time.Unix(0, command.GetAtNs())); command.GetAtNs() != 0 && c.At-stamped > late { // the first raise has no stamp
+			if stamped := r.since(time.Unix(0, command.GetAtNs())) - stepped; command.GetAtNs() != 0 && c.At-stamped > late { // the first raise has no stamp
 				c.At = stamped
 			}
 		}
@@ -202,6 +207,16 @@ func (r *Run) stamp(commits []promise.Commit) {
 			c.At = min(c.At, commits[i+1].At)
 		}
 	}
+}
+
+// stepOf returns by how much a commit stepped the cluster's time.
+func stepOf(c *promise.Commit) (by time.Duration) {
+	for _, e := range c.Events {
+		if e.GetKind() == store.EventClockSet {
+			by += time.Duration(e.GetForNs())
+		}
+	}
+	return by
 }
 
 // ledBy reports whether an entry was first seen on the leader of its term.
@@ -310,6 +325,7 @@ func (r *Run) reported(fence orrery.Fence, a *assigned) promise.Process {
 	}}
 	p.ordered(cmp.Or(r.orders[uint64(fence)], &orrerypb.RunAttempt{Date: a.date, Cause: a.event.GetCause()}))
 	p.end(r, wire.ToResult(a.result))
+	p.within(a.from, a.to)
 	return p.Process
 }
 

@@ -125,7 +125,7 @@ func TestTheScenarioOfARecording(t *testing.T) {
 	for _, v := range r.Judge().Verdicts { // on the available data
 		want := uncheckable[v.Promise]
 		if uncheckable[v.Promise] == "" {
-			want = "the log before 00:01:27.224"
+			want = "the log before 00:01:26.230"
 		}
 		if !slices.Equal(v.Notes, []string{want}) {
 			t.Errorf("%s has the notes %q, want %s", v.Promise, v.Notes, want)

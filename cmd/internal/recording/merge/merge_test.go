@@ -95,6 +95,27 @@ func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
 	}
 }
 
+// A clock that jumps during a recording does not make a correct run look broken.
+func TestRecordingsWithAJumpAreJudgedLikeTheRun(t *testing.T) {
+	for _, jump := range []string{"m2 ahead 1m", "m2 behind 1m", "m1 ahead 1m", "m1 behind 1m"} {
+		t.Run(jump, func(t *testing.T) {
+			s, err := scenario.Parse("jump", []byte("members 1 server, 1 agent\nlasts 90s\njob a every 5s takes 2s overlap skip\nat 31s jump "+jump+"\n"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			parts, run := record(t, s)
+			if !run.Kept {
+				t.Fatalf("the run itself breaks a promise: %v", run.Verdicts)
+			}
+			for _, v := range read(t, parts).Judge().Verdicts {
+				if !v.Kept() {
+					t.Errorf("%s: %v", v.Promise, v.Evidence)
+				}
+			}
+		})
+	}
+}
+
 // The scenario of a recording has its calendars and pauses, so a bug in them recurs.
 func TestScenarioHasCalendarsAndPauses(t *testing.T) {
 	for _, name := range []string{"ignore-calendar-edit", "hold-after-pause"} {

@@ -1,7 +1,7 @@
 // Package merge combines the recordings of several members into one run of a cluster: commits, processes, leaders and
 // faults. The run can be checked against the promises, or turned into a scenario for the model.
 //
-// Times come from the members' clocks. Facts that the recordings lack are reported as missing, never guessed.
+// Times come from the members' clocks, without their jumps. Facts that the recordings lack are reported as missing, never guessed.
 package merge
 
 import (
@@ -68,7 +68,8 @@ type entry struct {
 // process is a process as its member reported it.
 type process struct {
 	promise.Process
-	life *Life // the life that last reported on it
+	life   *Life         // the life that last reported on it
+	jumped time.Duration // its member's clock, when it began
 }
 
 // Read replays lives in parallel, interleaved by their clocks. watch, if not nil, receives a trace like that of a
@@ -181,9 +182,9 @@ func (r *Run) addStep(l *Life, s *recording.Step) (isNew bool) {
 		case actors.StateHash:
 			r.hashes = append(r.hashes, promise.StateHash{At: at, Member: l.Member, Index: e.Index, Hash: e.Hash, Restored: e.Restored})
 		case actors.AttemptBegun:
-			r.attemptBegun(l, at, e)
+			r.attemptBegun(l, at, s.Jumped, e)
 		case actors.AttemptEnded:
-			r.attemptEnded(l, e)
+			r.attemptEnded(l, at, e)
 		}
 	}
 	return isNew
@@ -257,12 +258,12 @@ type processKey struct {
 	fence  orrery.Fence
 }
 
-func (r *Run) attemptBegun(l *Life, at time.Duration, e actors.AttemptBegun) {
+func (r *Run) attemptBegun(l *Life, at, jumped time.Duration, e actors.AttemptBegun) {
 	if r.processes[processKey{l.Member, e.Fence}] != nil {
 		return
 	}
 	order := r.orders[uint64(e.Fence)]
-	p := &process{life: l, Process: promise.Process{
+	p := &process{life: l, jumped: jumped, Process: promise.Process{
 		Member: l.Member, Incarnation: l.Incarnation, Attempt: e.Attempt, Fence: e.Fence, Job: e.Job,
 		UID: orrery.UID(order.GetUid()), Started: at, Ended: -1,
 	}}
@@ -276,20 +277,30 @@ func (p *process) ordered(order *orrerypb.RunAttempt) {
 	p.Cause, p.Params = orrery.CauseKind(order.GetCause()), order.GetParams().GetPlain()
 }
 
-func (r *Run) attemptEnded(l *Life, e actors.AttemptEnded) {
+func (r *Run) attemptEnded(l *Life, at time.Duration, e actors.AttemptEnded) {
 	p := r.processes[processKey{l.Member, e.Fence}]
 	if p == nil || p.Ended >= 0 {
 		return // it started before the recording
 	}
+	begun, sameLife := p.Started, p.life == l
 	p.life = l
-	p.end(r, e.Result)
+	if p.end(r, e.Result); sameLife {
+		p.within(begun, at)
+	}
+}
+
+// within moves a process between its order and its report, if the clock of its result jumped in between.
+func (p *process) within(from, to time.Duration) {
+	if p.Started < from-usualSkew || p.Ended > to+usualSkew {
+		p.Started, p.Ended = from, max(from, min(from+p.Ended-p.Started, to))
+	}
 }
 
 // end sets a process's result and takes its times from the result.
 func (p *process) end(r *Run, result orrery.Result) {
 	p.Result = result
 	if !result.Started.IsZero() {
-		p.Started = r.since(result.Started)
+		p.Started = r.since(result.Started) - p.jumped
 	}
-	p.Ended = max(p.Started, r.since(result.Finished))
+	p.Ended = max(p.Started, r.since(result.Finished)-p.jumped)
 }

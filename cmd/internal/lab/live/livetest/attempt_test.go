@@ -166,6 +166,34 @@ func TestAttempts(t *testing.T) {
 	})
 }
 
+// A worker loses power just before a job without retries is started. The other worker runs it, as the first attempt.
+func TestNoAttemptGoesToADeadMember(t *testing.T) {
+	longtest.Only(t)
+	c := newWorkshop(t, 2, longAfter)
+	jobs := []string{"one", "two", "three", "four"} // so that the dead worker is the first choice for some
+	for _, job := range jobs {
+		c.long(job, "pair", "a:1", 0, "1s")
+	}
+	c.long("both", "pair", "a", 0, "0s")
+	c.eventually("both workers take work", func() error {
+		before := len(of(c.lines(), "both", ledger.Begin))
+		c.run("both")
+		if c.ended("both"); len(of(c.lines(), "both", ledger.Begin)) < before+2 {
+			return fmt.Errorf("one of them ran nothing")
+		}
+		return nil
+	})
+	if err := c.Member("m4").PowerLoss(); err != nil {
+		t.Fatal(err)
+	}
+	for _, job := range jobs {
+		c.run(job)
+	}
+	for _, job := range jobs {
+		c.once(job, c.ended(job))
+	}
+}
+
 // hit runs a job. It returns the member that started its first process, and a way to check whether that process is gone.
 func (c *cluster) hit(job string) (m *live.Member, over func() bool) {
 	c.t.Helper()

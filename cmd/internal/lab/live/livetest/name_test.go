@@ -3,6 +3,7 @@
 package livetest
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
@@ -66,4 +68,46 @@ func TestDuplicateMemberName(t *testing.T) {
 		c.fires(s, time.Now())
 	}
 	c.complete(s, jobs, begin, time.Now())
+}
+
+// TestAnotherMachineTakesTheName freezes a worker's agent while its jobs run, and starts an empty machine with its name.
+// No second process of a job runs beside the first.
+func TestAnotherMachineTakesTheName(t *testing.T) {
+	longtest.Only(t)
+	c := newWorkshop(t, 1, lostAfter)
+	c.long("leased", "who", "m4", 2, "20s")
+	c.put(api.Job{
+		Name: "waits", Schedule: "@manually", Tags: map[string]string{"who": "m4"}, Executor: "shell", ExecutorConfig: c.command("takes=1h"),
+		Delivery: "at-least-once", OnLost: "wait", Overlap: "skip",
+	})
+	id := c.run("waits")
+	c.began("waits", 1)
+	frozen, over := c.hit("leased")
+	frozen.Pause()
+	successor, err := c.Namesake(frozen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	advice := fmt.Sprintf("make sure that machine is off, then run orrery execution cancel %d", id)
+	c.eventually("status asks for a decision", func() error {
+		if !successor.Up() { // it is refused until gossip has given the frozen one up
+			if err := successor.Start(); err != nil {
+				return live.Final{Err: err}
+			}
+		}
+		var status json.RawMessage
+		if c.call("GET", "/v1/status", nil, &status); !strings.Contains(string(status), advice) {
+			return fmt.Errorf("it is %s", status)
+		}
+		return nil
+	})
+	c.twice("leased", over)
+
+	if x, err := c.execution("waits"); err != nil || x.State != "running" || len(of(c.lines(), "waits", ledger.Begin)) != 1 {
+		t.Fatalf("the job that waits is %s (%v), want its first process to be still open", x.State, err)
+	}
+	c.call("POST", fmt.Sprintf("/v1/jobs/waits/executions/%d/cancel", id), nil, nil)
+	c.ended("waits")
+	c.run("waits")
+	c.began("waits", 2)
 }

@@ -1,0 +1,199 @@
+package actors
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Once an order is sent, nobody can tell whether a silent member has started it, and the job pays
+// with lost_after and an attempt. Heartbeats are too old to prevent that. So the Dispatcher sends
+// an offer when it chooses a member, and the order only after the answer. The offer travels while
+// the assignment is being committed, so a healthy member delays nothing.
+//
+//	chosen ──OfferAttempts──▶ offered ──OfferAccepted, and committed──▶ RunAttempt
+//	                             └──no answer──▶ withdrawn, and placed again
+//
+// The attempts of one execution start together. If one of its members does not answer, all are
+// withdrawn, and the execution is placed on the members that are there.
+
+const (
+	// offerEvery is how often an unanswered offer is repeated: TCP's shortest retransmission timeout.
+	offerEvery = 200 * time.Millisecond
+
+	// offerTries is after how many repetitions a member counts as absent. That takes at most 1.4 s,
+	// which leaves time to start elsewhere within 2 s. Counting them, not the time, keeps a leader that
+	// stalls from blaming its members.
+	offerTries = 6
+
+	// rollCallAt is the repetition at which all other members are asked too. Machines often fail
+	// together, and the job would otherwise wait for each in turn.
+	rollCallAt = 2
+)
+
+// offerTimer is a timer of the Dispatcher: repeat unanswered offers.
+type offerTimer struct{ term uint64 }
+
+// offers is what the Dispatcher knows about its offers to all members.
+type offers struct {
+	due        []*member                  // chosen in this Receive
+	unanswered map[orrery.ExecutionID]int // how many attempts of an execution wait for an answer
+	stop       func()                     // the timer; nil: it is not set
+}
+
+// memberOffers is what it knows about those to one member. An offer is identified by when it was sent, by Boot.
+type memberOffers struct {
+	understood bool          // its release answers them
+	due        bool          // it is in offers.due
+	latest     time.Duration // the last one that must be answered; 0: there was none
+	accepted   time.Duration // the latest one that it has answered
+	roundTrip  time.Duration // of that one
+	tries      int           // repetitions since its last answer
+	absent     bool          // it missed too many, and gets no work until it answers
+	waiting    []*attempt    // by their offer
+}
+
+func (o *memberOffers) pending() bool { return o.accepted < o.latest }
+
+// offer makes an offer to a member at the end of this Receive. It makes none where the answer is
+// known, or where its absence could not be used: older states cannot withdraw an attempt.
+func (d *Dispatcher) offer(m *member) {
+	if d.env.Knob(KnobSendWithoutOffer) || d.env.Knob(KnobAssignWithoutSession) {
+		return
+	}
+	if m.offers.understood && !m.offers.due && m.name != d.env.Self() && store.Withdraws(d.version) {
+		m.offers.due = true
+		d.offers.due = append(d.offers.due, m)
+	}
+}
+
+// sendOffers sends one offer to each member that was chosen in this Receive.
+func (d *Dispatcher) sendOffers() {
+	for _, m := range d.offers.due {
+		m.offers.due, m.offers.latest = false, d.sendOffer(m)
+		d.armOffers()
+	}
+	d.offers.due = d.offers.due[:0]
+}
+
+func (d *Dispatcher) sendOffer(m *member) (sent time.Duration) {
+	sent = d.env.Boot()
+	d.send(m, &orrerypb.OfferAttempts{Term: d.term, Session: m.session, SentNs: int64(sent)})
+	return sent
+}
+
+func (d *Dispatcher) armOffers() {
+	if d.offers.stop == nil {
+		d.offers.stop = d.env.After(offerEvery, offerTimer{d.term})
+	}
+}
+
+// awaitOffer holds a new attempt back until its member has answered the latest offer.
+func (d *Dispatcher) awaitOffer(a *attempt) {
+	if o := &d.member(a.member).offers; o.pending() {
+		a.offer = o.latest
+		o.waiting = append(o.waiting, a)
+		d.offers.unanswered[a.id.Execution]++
+	}
+}
+
+// endOffer ends the wait of an attempt for an answer. It reports whether that was the last wait of its execution.
+func (d *Dispatcher) endOffer(a *attempt) (last bool) {
+	if a.offer == 0 {
+		return false
+	}
+	a.offer = 0
+	id := a.id.Execution
+	if d.offers.unanswered[id]--; d.offers.unanswered[id] > 0 {
+		return false
+	}
+	delete(d.offers.unanswered, id)
+	return true
+}
+
+func (d *Dispatcher) offerAccepted(answer *orrerypb.OfferAccepted) {
+	m, sent := d.members[answer.GetMember()], time.Duration(answer.GetSentNs())
+	if m == nil || m.session == 0 || m.session != answer.GetSession() || sent <= m.offers.accepted {
+		return
+	}
+	o := &m.offers
+	d.capacityFreed = d.capacityFreed || o.absent
+	o.accepted, o.roundTrip, o.tries, o.absent = sent, d.env.Boot()-sent, 0, false
+	for len(o.waiting) > 0 && o.waiting[0].offer <= sent {
+		a := o.waiting[0]
+		if o.waiting = o.waiting[1:]; d.endOffer(a) {
+			for _, sibling := range d.executions[a.id.Execution] {
+				d.drive(sibling)
+			}
+		}
+	}
+}
+
+// repeatOffers repeats the unanswered offers, and gives up on members that have missed too many.
+func (d *Dispatcher) repeatOffers() {
+	d.offers.stop = nil
+	members, rollCall := d.membersByName(), false
+	for _, m := range members {
+		o := &m.offers
+		if !o.pending() || o.absent || m.session == 0 {
+			continue
+		}
+		if o.tries++; o.tries > d.patience(o) {
+			d.env.Emit(ProbeOfferUnanswered)
+			o.absent = true
+			d.driveAll(m)
+			continue
+		}
+		rollCall = rollCall || o.tries == rollCallAt
+		if d.env.Boot()-o.latest >= offerEvery/2 || o.tries > 1 { // else the offer has only just left
+			d.sendOffer(m)
+		}
+		d.armOffers()
+	}
+	for _, m := range members {
+		if rollCall && !m.offers.pending() && d.eligible(m) {
+			if d.offer(m); m.offers.due {
+				m.offers.tries = rollCallAt
+			}
+		}
+	}
+}
+
+// patience returns how many repetitions a member may miss. One that has just answered over a slow
+// link gets twice that round trip: otherwise it would never get work.
+func (d *Dispatcher) patience(o *memberOffers) int {
+	if d.env.Boot()-o.accepted > d.config.LostAfter {
+		return offerTries
+	}
+	return max(offerTries, int(2*o.roundTrip/offerEvery))
+}
+
+// recallAbsent asks an absent member again. It gets work once it answers.
+func (d *Dispatcher) recallAbsent(m *member) {
+	if m.offers.absent && m.session != 0 {
+		d.sendOffer(m)
+	}
+}
+
+// withdrawOffered withdraws an attempt whose member is absent, with the first attempts that wait for it.
+func (d *Dispatcher) withdrawOffered(a *attempt) {
+	d.markLost(a, orrery.ReasonSilent)
+	siblings := d.executions[a.id.Execution]
+	if slices.ContainsFunc(siblings, func(s *attempt) bool { return s.id.N > 1 || !s.unstarted() }) {
+		return
+	}
+	for _, s := range siblings {
+		d.markLost(s, orrery.ReasonSilent)
+	}
+}
+
+// resetOffers forgets the offers of a member's earlier session. Its new heartbeat proves as much as an answer.
+func (d *Dispatcher) resetOffers(m *member) {
+	for _, a := range m.offers.waiting {
+		d.endOffer(a)
+	}
+	m.offers = memberOffers{due: m.offers.due}
+}

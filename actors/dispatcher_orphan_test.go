@@ -1,0 +1,99 @@
+package actors
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// runningOnM1 returns a desk whose only member runs an attempt.
+func runningOnM1(t *testing.T, version uint32, job orrery.Job) (*desk, orrery.ExecutionID, *orrerypb.RunAttempt) {
+	k := current(t, version, job, "m1")
+	id := k.trigger()
+	k.answering(100*time.Millisecond, "m1")
+	run := k.theRun("m1")
+	k.starts("m1", run)
+	return k, id, run
+}
+
+// comesAs starts the next agent of m1, on the machine with a lineage.
+func (k *desk) comesAs(lineage []uint64, held ...*orrerypb.HeldAttempt) {
+	k.forget()
+	k.roster[0].Incarnation, k.lineage["m1"] = lineage[len(lineage)-1], lineage
+	k.give(MemberChanged{k.roster[0]})
+	k.open("m1", held...)
+}
+
+func (k *desk) disowns(run *orrerypb.RunAttempt, incarnation uint64) {
+	k.give(&orrerypb.AttemptRefused{Term: k.term, Attempt: run.GetAttempt(), Member: "m1", Incarnation: incarnation, Reason: string(orrery.ReasonRestarted)})
+	k.settle()
+}
+
+func (k *desk) cancels(id orrery.ExecutionID, reason orrery.Reason) {
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: string(reason)}}})
+	k.settle()
+}
+
+func TestARebootEndsAttemptsAtOnce(t *testing.T) {
+	k, id, run := runningOnM1(t, store.Version, orrery.Job{OnLost: orrery.OnLostWait})
+	k.comesAs([]uint64{1, 2})
+	k.disowns(run, 2)
+	k.wantLost(id, orrery.ReasonRestarted)
+}
+
+func TestAnOrphanIsLostWhenItsLeaseHasRunOut(t *testing.T) {
+	k, id, run := runningOnM1(t, store.Version, orrery.Job{})
+	k.passing(10 * time.Second)
+	k.disowns(run, 2) // before its first heartbeat
+	k.comesAs([]uint64{2})
+	k.disowns(run, 2)
+	k.passing(9*time.Second, "m1")
+	k.comesAs([]uint64{2, 3}) // its own restarts prolong nothing
+	k.passing(10*time.Second, "m1")
+	if k.wantLost(id, ""); !store.IsOrphaned(k.execution(id).GetSlots()[0]) {
+		t.Error("the state does not know the orphan")
+	}
+	k.passing(2*time.Second, "m1")
+	k.wantLost(id, orrery.ReasonSilent)
+}
+
+func TestAnOrphanThatWaitsNeedsAPerson(t *testing.T) {
+	for _, version := range []uint32{6, store.Version} {
+		k, id, run := runningOnM1(t, version, orrery.Job{OnLost: orrery.OnLostWait})
+		k.comesAs([]uint64{2})
+		k.passing(time.Minute, "m1")
+		k.depose()
+		k.open("m1")
+		k.passing(time.Minute, "m1")
+		if grants := heardBy[*orrerypb.HeartbeatGranted](k, "m1"); grants[len(grants)-1].GetFenceFloor() <= run.GetAttempt().GetFence() {
+			t.Error("the new machine must remember every fence while the orphan is open")
+		}
+		k.roster[0].Status = MemberLeft
+		k.give(MemberChanged{k.roster[0]})
+		k.passing(time.Minute)
+		k.wantLost(id, "")
+		k.cancels(id, orrery.ReasonUser)
+		if x := k.execution(id); orrery.Outcome(x.GetOutcome()) != orrery.OutcomeCancelled {
+			t.Errorf("version %d: after the cancel it is %v", version, x)
+		}
+	}
+}
+
+func TestAnOrphanUsesNoSlotAndCanBeFound(t *testing.T) {
+	k, id, run := runningOnM1(t, store.Version, orrery.Job{OnLost: orrery.OnLostWait})
+	k.comesAs([]uint64{2})
+	k.trigger()
+	k.trigger()
+	if k.answering(100*time.Millisecond, "m1"); len(k.runs("m1")) != 2 {
+		t.Fatalf("the new machine has two slots, and was sent %v", k.runs("m1"))
+	}
+	k.comesAs([]uint64{1, 3}, &orrerypb.HeldAttempt{Attempt: run.GetAttempt()})
+	if store.IsOrphaned(k.execution(id).GetSlots()[0]) {
+		t.Error("it is still an orphan, although its machine is back")
+	}
+	k.finishes("m1", run, orrery.Result{Succeeded: true})
+	k.wantSlot(id, 0, orrery.StateClosed, 1, "m1")
+}

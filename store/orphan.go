@@ -1,0 +1,59 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// An attempt is orphaned if another machine has taken its member's name. Its own machine may still
+// run it, but can no longer report. The leader declares it lost when its lease has run out. With
+// on_lost: wait there is no lease, so it stays open until a person cancels its execution.
+
+// maxOrphansListed bounds the executions that a count names.
+const maxOrphansListed = 100
+
+// KnowsOrphans reports whether a state of that version records orphaned attempts.
+func KnowsOrphans(version uint32) bool { return version >= versionOrphans }
+
+// IsOrphaned reports whether a slot's attempt is open although its machine has lost its name.
+func IsOrphaned(slot *orrerypb.SlotRecord) bool {
+	return slot.GetOrphaned() && slot.State == uint32(orrery.StateRunning)
+}
+
+func (c *transaction) markOrphan(command *orrerypb.MarkOrphan) *orrerypb.Answer {
+	x, i, a := c.attempt(command.Attempt)
+	if a == nil || a.Outcome != uint32(orrery.OutcomeNone) || x.Slots[i].Orphaned != command.Undo {
+		return unchanged()
+	}
+	x.Slots[i].Orphaned = !command.Undo
+	c.save(x)
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: either(command.Undo, EventAttemptFound, EventAttemptOrphaned)})
+	return &orrerypb.Answer{Changed: true}
+}
+
+// giveUpOrphans declares the orphaned attempts lost that wait for a person, who has now cancelled their execution.
+func (c *transaction) giveUpOrphans(x *execution) (changed bool) {
+	for i, slot := range x.Slots {
+		if IsOrphaned(slot) && x.def.Job.OnLost == orrery.OnLostWait {
+			c.lose(x, i, string(orrery.ReasonSilent))
+			changed = true
+		}
+	}
+	return changed
+}
+
+// hasOrphan reports whether an execution has an orphaned attempt.
+func hasOrphan(x *orrerypb.ExecutionRecord) bool { return slices.ContainsFunc(x.Slots, IsOrphaned) }
+
+// orphaned returns the oldest executions with an orphaned attempt.
+func (q query) orphaned() (ids []uint64) {
+	q.t.scan(orphanSpace, "", func(key, _ string) bool {
+		if x := (&lazyExecution{q: q, id: lastNumber(key)}); x.visible() {
+			ids = append(ids, x.id)
+		}
+		return len(ids) < maxOrphansListed
+	})
+	return ids
+}
