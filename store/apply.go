@@ -23,7 +23,7 @@ func (c *transaction) command(command *orrerypb.Command) *orrerypb.Answer {
 			return answer
 		}
 	}
-	answer := c.run(command)
+	answer := c.run(c.s.asProposed(command))
 	c.audit(command, answer)
 	if repeatable {
 		c.remember(command, answer)

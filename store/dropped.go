@@ -46,6 +46,9 @@ type twin struct {
 
 	// When each job was last written in only one of the states, by the state that lacks that write.
 	ownLacks, twinLacks map[string]int64
+
+	// The jobs as their users wrote them, if the first state has them without fields: see State.asProposed.
+	whole map[string]*orrerypb.Job
 }
 
 // disputed reports whether the release with version 6 treats a job differently below that version.
@@ -72,7 +75,9 @@ func (s *State) needsTwin(e *orrerypb.Entry) bool {
 	if s.twin != nil || s.offers < versionReplay || s.noHistory || s.rulesOfVersion6() {
 		return false
 	}
-	return s.disputed || slices.ContainsFunc(e.Commands, func(c *orrerypb.Command) bool { return disputed(c.GetPutJob().GetJob()) })
+	return s.disputed || slices.ContainsFunc(e.Commands, func(c *orrerypb.Command) bool {
+		return disputed(c.GetPutJob().GetJob()) || s.hasLaterFields(c)
+	})
 }
 
 // beginTwin copies the state. The copy shares the bytes of its records.
@@ -87,7 +92,7 @@ func (s *State) beginTwin() {
 			})
 		})
 	})
-	s.twin = &twin{State: &State{offers: s.offers, ungated: true}, ownLacks: map[string]int64{}, twinLacks: map[string]int64{}}
+	s.twin = &twin{State: &State{offers: s.offers, ungated: true}, ownLacks: map[string]int64{}, twinLacks: map[string]int64{}, whole: map[string]*orrerypb.Job{}}
 	s.twin.adopt(records, s.index, s.term)
 }
 
@@ -106,22 +111,25 @@ func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 	answers, events := s.execute(e.Commands)
 	twinAnswers, twinEvents := t.execute(e.Commands)
 	for i, c := range e.Commands {
-		own, other := s.tookEffect(answers[i]), s.tookEffect(twinAnswers[i])
+		own, other, cut := s.tookEffect(answers[i]), s.tookEffect(twinAnswers[i]), s.hasLaterFields(c)
 		track(t.twinLacks, c, other, own)
 		// What this state has refused for good, an earlier release has refused too.
 		track(t.ownLacks, c, own, other && orrery.Code(answers[i].Code) == orrery.Unavailable)
+		for _, name := range replacedJobs(c) {
+			if own {
+				delete(t.whole, name)
+			}
+			if own && cut && len(t.whole) < droppedKept {
+				t.whole[name], t.ownLacks[name] = c.GetPutJob().GetJob(), c.AtNs
+			}
+		}
 	}
 	if s.meta.Version < versionUngated {
 		return answers, events
 	}
-	dropped := compareJobs(s, t.State, t.ownLacks)
+	dropped := t.compareJobs(s, t.State, t.ownLacks)
 	if slices.ContainsFunc(e.Commands, isRaiseByVersion6) {
-		dropped = compareJobs(t.State, s, t.twinLacks)
-		for _, d := range dropped {
-			if d.Definition = proto.CloneOf(d.Definition); !d.Deleted {
-				d.Definition.Legacy = true // an earlier release wrote it
-			}
-		}
+		dropped = t.compareJobs(t.State, s, t.twinLacks)
 		answers, events = twinAnswers, twinEvents
 		own := s.kv
 		s.adopt(t.kv, s.index, s.term)
@@ -181,9 +189,15 @@ func replacedJobs(c *orrerypb.Command) (names []string) {
 }
 
 // compareJobs returns the writes that kept lacks and that make a difference, by job.
-func compareJobs(kept, other *State, lacks map[string]int64) (dropped []*orrerypb.DroppedWrite) {
+func (t *twin) compareJobs(kept, other *State, lacks map[string]int64) (dropped []*orrerypb.DroppedWrite) {
 	for _, name := range slices.Sorted(maps.Keys(lacks)) {
-		if confirmed := other.written(name); !sameDefinition(kept.written(name), confirmed) {
+		confirmed := proto.CloneOf(other.written(name))
+		if whole := t.whole[name]; whole != nil {
+			confirmed = whole
+		} else if confirmed != nil && kept == t.State {
+			confirmed.Legacy = true // an earlier release wrote it
+		}
+		if !sameDefinition(kept.written(name), confirmed) {
 			dropped = append(dropped, &orrerypb.DroppedWrite{Job: name, AtNs: lacks[name], Deleted: confirmed == nil, Definition: confirmed})
 		}
 	}
@@ -226,7 +240,7 @@ func bounded(dropped []*orrerypb.DroppedWrite) []*orrerypb.DroppedWrite {
 // shared and must not be modified.
 func (s *State) DroppedWrites() []*orrerypb.DroppedWrite {
 	if s.twin != nil {
-		return bounded(compareJobs(s, s.twin.State, s.twin.ownLacks))
+		return bounded(s.twin.compareJobs(s, s.twin.State, s.twin.ownLacks))
 	}
 	return s.dropped
 }

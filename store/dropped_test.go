@@ -151,3 +151,27 @@ func TestTheReportOfDroppedWritesFitsAnEntry(t *testing.T) {
 		t.Errorf("%d writes in %d bytes", len(kept), size)
 	}
 }
+
+// A member of a later release has accepted the job, and a leader of version 5 has stored it without knowing params.
+func TestFieldsThatTheLeaderDidNotKnowAreReported(t *testing.T) {
+	for _, continued := range []bool{false, true} {
+		u := &upgraded{t: t, own: newScript(), sixth: newScript()}
+		u.sixth.state.ungated = true
+		u.lead(u.own, "raise-version 5")
+		if got := u.own.putAs(1, "put a params=n:1 waits=nobody", func(*orrerypb.Job) {}); !strings.HasPrefix(got, "done uid 1") {
+			t.Errorf("the entry is answered %s", got)
+		}
+		u.sixth.propose(u.own.last)
+		if continued {
+			u.lead(u.sixth, "raise-version 6")
+		}
+		u.raise(7)
+		u.wantReport(u.own.state, fmt.Sprintf(`a: exists %t, deleted false, disabled false, retries 0, body ""`, !continued))
+		u.own.state.kv.view(func(tx *tx) {
+			if all := u.own.state.listDropped(tx); len(all) != 1 || len(all[0].Definition.GetParams()) != 1 {
+				t.Errorf("the report is %v, want the whole definition", all)
+			}
+		})
+		_, _ = u.own.state.Close(), u.sixth.state.Close()
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -272,6 +274,31 @@ func (s *State) needs(command *orrerypb.Command) uint32 {
 		return max(needs, text)
 	}
 	return needs
+}
+
+// asProposed returns a command of the current entry as its proposer understood it. A leader passes on
+// fields that it does not know, if a member of a later release has accepted the request.
+func (s *State) asProposed(command *orrerypb.Command) *orrerypb.Command {
+	if !s.hasLaterFields(command) {
+		return command
+	}
+	command = proto.CloneOf(command) // the entry must not be modified
+	switch body := command.Body.(type) {
+	case *orrerypb.Command_PutJob:
+		j := body.PutJob.Job
+		j.Compat, j.Days, j.ForDate, j.WaitFor, j.FinishBy = 0, nil, 0, nil, ""
+		j.Params, j.Triggers, j.Uses, j.PauseAfter = nil, nil, nil, 0
+	case *orrerypb.Command_PutSecret:
+		body.PutSecret.Scope = ""
+	case *orrerypb.Command_SetClusterConfig:
+		body.SetClusterConfig.Config.Compat = 0
+	}
+	return command
+}
+
+// hasLaterFields reports whether a command of the current entry has fields of version 6 that its proposer did not know.
+func (s *State) hasLaterFields(command *orrerypb.Command) bool {
+	return s.declared != 0 && s.declared < versionUngated && !s.rulesOfVersion6() && fieldsNeed(command) == versionUngated
 }
 
 // checkRaised rejects a command that needs a later version than the state has. A version that

@@ -81,6 +81,9 @@ func (c *call) submitIn(ctx context.Context, part string, body *orrerypb.Request
 	if err := c.addIdentity(part, body); err != nil {
 		return nil, err
 	}
+	if err := c.api.checkRaised(ctx, body); err != nil {
+		return nil, err
+	}
 	action, on := actionOf(body)
 	c.logBefore(action, on)
 	response, err := c.api.askWrite(ctx, body)

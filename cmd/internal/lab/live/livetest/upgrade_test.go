@@ -70,6 +70,9 @@ func TestUpgradeOfAFormerRelease(t *testing.T) {
 		c.exchange(m, present)
 		if m.Name == "m1" { // it has handed over the leadership, if it had it
 			c.servesPages(m)
+			if former != os.Getenv("LIVE_SIXTH") {
+				c.refusesNewKeys(m)
+			}
 		}
 	}
 	c.exchange(c.Member("m3"), former) // so that this release leads for a while
@@ -226,6 +229,15 @@ func (c *cluster) servesPages(m *live.Member) {
 		if err != nil || status != http.StatusOK {
 			c.t.Errorf("while a former release leads, %s answers GET %s with %d %s %v", m.Name, path, status, text, err)
 		}
+	}
+}
+
+// refusesNewKeys checks that a member does not pass on a job with keys that the earlier leader would ignore.
+func (c *cluster) refusesNewKeys(m *live.Member) {
+	c.t.Helper()
+	job := map[string]any{"schedule": "@manually", "command": "true", "wait_for": []any{map[string]string{"job": "past"}}}
+	if err := m.Call(c.t.Context(), "PUT", "/v1/jobs/waits", job, nil); err == nil {
+		c.t.Errorf("%s accepts wait_for while a former release leads", m.Name)
 	}
 }
 
