@@ -22,6 +22,7 @@ func (a *API) listDropped(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.setIndex(freshnessOf(c.r.Context()).minIndex.Load())
 	return c.list(len(all), all)
 }
 

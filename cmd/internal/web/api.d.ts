@@ -259,7 +259,7 @@ export interface ClusterConfig {
   notify_before?: boolean;
   /** call the members' webhooks after no, failed or all executions */
   notify_after?: "none" | "failure" | "all";
-  /** notifications for jobs that do not set notify.when; default failure, recovery and late */
+  /** notifications for jobs that do not set notify.when; default all but slow */
   notify_when?: ("failure" | "recovery" | "missed" | "slow" | "late")[];
 }
 
@@ -336,6 +336,17 @@ export interface DigestCounts {
   /** failed or lost */
   failed: number;
   skipped: number;
+}
+
+export interface DroppedWrite {
+  job: string;
+  written_at: string | null;
+  /** the write deleted the job */
+  deleted: boolean;
+  /** the cluster has a job of that name */
+  exists: boolean;
+  /** as it was written; absent if it was deleted, or beyond 512 KiB of definitions */
+  definition?: Job | null;
 }
 
 export interface Due {
