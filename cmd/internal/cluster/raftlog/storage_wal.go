@@ -197,6 +197,10 @@ const (
 	checksumMark  = 0xC5
 )
 
+// formerExtensions are the lengths of a term and of a barrier in those releases. Either may end with
+// checksumMark by chance. No entry with a checksum has such a length.
+var formerExtensions = []int{8, barrierBytes}
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // checksum returns the checksum of everything in an entry that matters.
@@ -221,7 +225,7 @@ func withChecksums(entries []*raft.Log) []*raft.Log {
 // verifyChecksum checks an entry that was read, and removes its checksum.
 func verifyChecksum(e *raft.Log) error {
 	own := len(e.Extensions) - checksumBytes
-	if own < 0 || e.Extensions[own+crc32.Size] != checksumMark {
+	if own < 0 || e.Extensions[own+crc32.Size] != checksumMark || slices.Contains(formerExtensions, len(e.Extensions)) {
 		return nil
 	}
 	sum := binary.LittleEndian.Uint32(e.Extensions[own:])
