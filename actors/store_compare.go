@@ -87,6 +87,6 @@ func (s *Store) planted(e *orrerypb.Entry) *orrerypb.Entry {
 		return e
 	}
 	commands := slices.Clone(e.Commands)
-	commands[i] = &orrerypb.Command{Body: &orrerypb.Command_Note{Note: &orrerypb.Note{}}} // it has no effect
+	commands[i] = &orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{}}} // it has no effect in any version
 	return &orrerypb.Entry{NeedsVersion: e.NeedsVersion, Term: e.Term, Ticket: e.Ticket, Commands: commands}
 }
