@@ -13,10 +13,13 @@ import (
 // The effects on an hour of runs of a fault of their member or of the leader.
 func TestEffectsOfFaults(t *testing.T) {
 	for fault, want := range map[string]string{
-		"12:10 power-loss m4 for 5m":    "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
-		"12:10 partition m4 for 5m":     "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
-		"12:10 pause m4 for 5m":         "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
-		"12:10 crash m4 for 10s":        "0 late, 0 missed, 0 skipped, 1 lost, map[restarted:1]",
+		"12:10 power-loss m4 for 5m":    "0 late, 5 missed, 0 skipped, 0 lost, map[unplaced:5]",
+		"12:10:05 power-loss m4 for 5m": "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
+		"12:10 partition m4 for 5m":     "0 late, 5 missed, 0 skipped, 0 lost, map[unplaced:5]",
+		"12:10:05 partition m4 for 5m":  "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
+		"12:10 pause m4 for 5m":         "0 late, 5 missed, 0 skipped, 0 lost, map[unplaced:5]",
+		"12:10:05 pause m4 for 5m":      "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
+		"12:10 crash m4 for 10s":        "0 late, 0 missed, 0 skipped, 0 lost, map[]",
 		"12:10 leave m4 for 5m":         "0 late, 5 missed, 0 skipped, 0 lost, map[unplaced:5]",
 		"12:10 leave m1,m2":             "0 late, 0 missed, 0 skipped, 0 lost, map[]",
 		"12:10 join m4":                 "0 late, 10 missed, 0 skipped, 0 lost, map[unplaced:10]",

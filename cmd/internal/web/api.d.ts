@@ -366,6 +366,12 @@ export interface DueMove {
   past?: string;
 }
 
+export interface EarlyJob {
+  job: string;
+  first_due: string;
+  last_due: string;
+}
+
 export interface EndEvent {
   /** part of the output was not kept */
   truncated: boolean;
@@ -1014,6 +1020,8 @@ export interface Overview {
   unplaced_jobs?: Array<UnplacedJob>;
   /** total number of unplaced jobs */
   all_unplaced_jobs?: number;
+  /** jobs that ran before their due times because the cluster's time was ahead */
+  early_jobs?: Array<EarlyJob>;
   /** next due times */
   next: Array<UpcomingStart>;
   /** when the overview was computed */
@@ -1326,6 +1334,14 @@ export interface RehearsedSpan {
   share: number;
 }
 
+export interface Rerun {
+  job: string;
+  /** runs the due times that have passed, up to the latest 512; absent if none has */
+  backfill?: string;
+  /** the job's next due time; those that are still ahead fire again when they come */
+  next?: string;
+}
+
 export interface RestorePlan {
   /** the schedule is paused afterwards: it is now, or was in the snapshot */
   schedule_paused: boolean;
@@ -1472,6 +1488,8 @@ export interface Status {
   unplaced_jobs?: Array<UnplacedJob>;
   /** total number of unplaced jobs */
   all_unplaced_jobs?: number;
+  /** jobs that ran before their due times because the cluster's time was ahead */
+  early_jobs?: Array<EarlyJob>;
   /** next due times */
   next: Array<UpcomingStart>;
 }
