@@ -14,11 +14,8 @@ import (
 func TestEffectsOfFaults(t *testing.T) {
 	for fault, want := range map[string]string{
 		"12:10 power-loss m4 for 5m":    "0 late, 5 missed, 0 skipped, 0 lost, map[unplaced:5]",
-		"12:10:05 power-loss m4 for 5m": "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
 		"12:10 partition m4 for 5m":     "0 late, 5 missed, 0 skipped, 0 lost, map[unplaced:5]",
-		"12:10:05 partition m4 for 5m":  "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
 		"12:10 pause m4 for 5m":         "0 late, 5 missed, 0 skipped, 0 lost, map[unplaced:5]",
-		"12:10:05 pause m4 for 5m":      "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
 		"12:10 crash m4 for 10s":        "0 late, 0 missed, 0 skipped, 0 lost, map[]",
 		"12:10 leave m4 for 5m":         "0 late, 5 missed, 0 skipped, 0 lost, map[unplaced:5]",
 		"12:10 leave m1,m2":             "0 late, 0 missed, 0 skipped, 0 lost, map[]",
@@ -43,6 +40,21 @@ func TestEffectsOfFaults(t *testing.T) {
 				t.Errorf("of %d runs: %s; want %s", report.Runs, got, want)
 			}
 		})
+	}
+}
+
+// A fault that hits a running attempt loses it.
+func TestAFaultDuringARunLosesIt(t *testing.T) {
+	for _, verb := range []string{"power-loss", "partition", "pause"} {
+		r := hours(1, 4, 1, job("each", "50 * * * * *", 55*time.Second, func(j *orrery.Job) { j.Tags = map[string]string{"disk": "fast"} }))
+		r.Members[3].Tags = map[string]string{"disk": "fast"}
+		var err error
+		if r.Faults, err = r.ReadFaults([]string{"12:10 " + verb + " m4 for 5m"}); err != nil {
+			t.Fatal(err)
+		}
+		if report, _ := rehearsed(t, r, 1); report.Lost != 1 {
+			t.Errorf("%s: %d runs were lost, want one: %v", verb, report.Lost, report.Jobs[0].Reasons)
+		}
 	}
 }
 
