@@ -86,8 +86,8 @@ func rounded(s *scenario.Scenario) string {
 const later = `
 members 3 servers, 1 agent
 seeds 1..50
-lasts 3m23s
-starts 2026-01-05T00:01:12.224Z
+lasts 3m24s
+starts 2026-01-05T00:01:11.23Z
 
 tag m4 disk=fast
 slots m4 2
@@ -97,11 +97,11 @@ job b every 7s delivery exclusive disabled
 job c every 1h delivery exclusive
 job d every 20s takes 3s delivery exclusive on disk=fast
 
-at 1m8s run d
-at 8s pause m4 for 5s
-at 27s partition m4 | rest for 16s
-at 58s transfer-leader
-at 1m18s crash m1 for 10s
+at 1m9s run d
+at 9s pause m4 for 5s
+at 28s partition m4 | rest for 16s
+at 59s transfer-leader
+at 1m19s crash m1 for 10s
 `
 
 // A scenario's recording yields that scenario, and a later start yields its remainder. A fault spans from the last
