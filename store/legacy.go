@@ -20,7 +20,7 @@ import (
 // shown returns a record as readers get it: with Legacy set if that applies and makes a difference. It does
 // not modify its argument.
 func (s *State) shown(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
-	if record == nil || record.LegacyKnown || record.Job.GetLegacy() || !dependsOnLegacy(record.Job) || !s.isLegacy(t, record) {
+	if record == nil || record.LegacyKnown && !record.LegacyKept || record.Job.GetLegacy() || !dependsOnLegacy(record.Job) || !s.isLegacy(t, record) {
 		return record
 	}
 	record = proto.CloneOf(record)
@@ -47,7 +47,7 @@ func (s *State) isLegacy(t *tx, record *orrerypb.JobRecord) bool {
 		}
 		record = former
 	}
-	return record.Job.GetLegacy()
+	return record.Job.GetLegacy() || record.LegacyKept
 }
 
 func isToggle(before, after *orrerypb.Job) bool {
@@ -91,7 +91,7 @@ func (c *transaction) toggled(j *job, disabled bool) *orrerypb.JobRecord {
 	stored := loadDefinition(c.t, j.Uid, j.Version) // j.def has it as it is shown
 	record := &orrerypb.JobRecord{Job: withDisabled(stored.Job, disabled), Secrets: stored.Secrets, Admin: stored.Admin}
 	if c.raisedTo(versionLegacy) {
-		record.LegacyKnown, record.Job.Legacy = true, c.s.isLegacy(c.t, stored)
+		record.LegacyKnown, record.LegacyKept = true, c.s.isLegacy(c.t, stored)
 	}
 	return record
 }
@@ -99,5 +99,5 @@ func (c *transaction) toggled(j *job, disabled bool) *orrerypb.JobRecord {
 // PredatesRelease1 reports whether a record that a query returned was certainly written by 48d6b2b, or is legacy.
 // Unlike Legacy, it also holds for jobs to which that makes no difference.
 func PredatesRelease1(record *orrerypb.JobRecord) bool {
-	return record.GetJob().GetLegacy() || record.GetAuthor() != nil && record.Author.Way == "" && !record.LegacyKnown
+	return record.GetJob().GetLegacy() || record.GetLegacyKept() || record.GetAuthor() != nil && record.Author.Way == "" && !record.LegacyKnown
 }

@@ -64,7 +64,7 @@ func TestLegacyIsNotStoredBeforeVersion7(t *testing.T) {
 	}
 	s.state.kv.view(func(tx *tx) {
 		for version := uint64(1); version <= 2; version++ {
-			if record := loadDefinition(tx, 1, version); record.Job.Legacy || record.LegacyKnown {
+			if record := loadDefinition(tx, 1, version); record.Job.Legacy || record.LegacyKnown || record.LegacyKept {
 				t.Errorf("stored %v", record)
 			}
 		}

@@ -6339,7 +6339,8 @@ type JobRecord struct {
 	Admin           bool                   `protobuf:"varint,8,opt,name=admin,proto3" json:"admin,omitempty"`                                                      // version 3: an admin wrote it, so it may use admin-only secrets
 	Author          *Author                `protobuf:"bytes,9,opt,name=author,proto3" json:"author,omitempty"`                                                     // version 4; absent: unknown
 	TriggersSinceNs []int64                `protobuf:"varint,10,rep,packed,name=triggers_since_ns,json=triggersSinceNs,proto3" json:"triggers_since_ns,omitempty"` // version 6: since when the job has had each of its triggers
-	LegacyKnown     bool                   `protobuf:"varint,95,opt,name=legacy_known,json=legacyKnown,proto3" json:"legacy_known,omitempty"`                      // version 7: job.legacy is certain; otherwise it is inferred from the author
+	LegacyKnown     bool                   `protobuf:"varint,95,opt,name=legacy_known,json=legacyKnown,proto3" json:"legacy_known,omitempty"`                      // version 7: job.legacy and legacy_kept are certain; otherwise legacy is inferred from the author
+	LegacyKept      bool                   `protobuf:"varint,96,opt,name=legacy_kept,json=legacyKept,proto3" json:"legacy_kept,omitempty"`                         // version 7: it only enables or disables a legacy job
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6447,6 +6448,13 @@ func (x *JobRecord) GetTriggersSinceNs() []int64 {
 func (x *JobRecord) GetLegacyKnown() bool {
 	if x != nil {
 		return x.LegacyKnown
+	}
+	return false
+}
+
+func (x *JobRecord) GetLegacyKept() bool {
+	if x != nil {
+		return x.LegacyKept
 	}
 	return false
 }
@@ -16685,7 +16693,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"last_token\x18\x1e \x01(\x04R\tlastToken\x12 \n" +
 	"\fbegan_at_six\x18_ \x01(\bR\n" +
-	"beganAtSix\"\xd7\x02\n" +
+	"beganAtSix\"\xf8\x02\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -16700,7 +16708,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12*\n" +
 	"\x11triggers_since_ns\x18\n" +
 	" \x03(\x03R\x0ftriggersSinceNs\x12!\n" +
-	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\"\x8b\x0e\n" +
+	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\x12\x1f\n" +
+	"\vlegacy_kept\x18` \x01(\bR\n" +
+	"legacyKept\"\x8b\x0e\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +

@@ -59,10 +59,14 @@ func TestEarlyRunsRepeatOnlyOnRequest(t *testing.T) {
 	for path, want := range map[string]string{
 		"/v1/status": "job left ran early for ", "/v1/jobs?status=early": `"name":"left"`,
 		"/v1/jobs/left/why?due=" + left.LastDue.UTC().Format(time.RFC3339): "run orrery job rerun-early left",
+		"/v1/jobs/left/why": "run orrery job rerun-early left",
 	} {
-		if got := r.must("GET", path, nil); !strings.Contains(got, want) {
-			t.Errorf("%s: want %q in %s", path, want, got)
+		if got := r.must("GET", path, nil); strings.Count(got, want) != 1 {
+			t.Errorf("%s: want %q once in %s", path, want, got)
 		}
+	}
+	if next := r.must("GET", "/v1/jobs/left/next?count=60", nil); !strings.Contains(next, "ran early, and is not repeated") {
+		t.Errorf("the next due times do not show the early runs: %s", next)
 	}
 
 	r.must("POST", "/v1/jobs/asked/rerun-early", nil)

@@ -132,6 +132,9 @@ func (c Cluster) due(job string, view *orrerypb.JobView, at string) (why api.Why
 		State: view.GetState(), Versions: append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...),
 	}
 	due := dueTime{at: h.latest()}
+	if due.at.IsZero() {
+		_, due.at = store.EarlyRuns(h.State, c.Now)
+	}
 	if at != "" {
 		if due, err = h.parseDue(at); err != nil {
 			return api.Why{}, err

@@ -98,6 +98,9 @@ func (a *API) nextOfJob(c *call, q nextParams) error {
 	for i, o := range dues {
 		due, date := o.Due.In(schedule.Zone()), schedule.DateOf(o.Due)
 		dues[i].Notes = nonEmpty(append(o.Notes, waitNote(job, awaited, date), startNote(job, k.cfg, forecasts, due, date))...)
+		if store.RanEarly(view.GetState(), due.UnixNano()) {
+			dues[i].Notes = []string{"ran early, and is not repeated"}
+		}
 	}
 	return c.list(len(dues), dues)
 }

@@ -78,7 +78,7 @@ func TestAnotherMachineTakesTheName(t *testing.T) {
 	c.long("leased", "who", "m4", 2, "20s")
 	c.put(api.Job{
 		Name: "waits", Schedule: "@manually", Tags: map[string]string{"who": "m4"}, Executor: "shell", ExecutorConfig: c.command("takes=1h"),
-		Delivery: "at_least_once", OnLost: "wait", Overlap: "skip",
+		Delivery: "at_least_once", OnLost: "wait", Overlap: "skip", KillGrace: api.DurationOrDefault(time.Second),
 	})
 	id := c.run("waits")
 	c.began("waits", 1)
