@@ -206,9 +206,15 @@ func (d *Dispatcher) setClock(c Clock) {
 func (d *Dispatcher) followClocks() {
 	boot, off := d.env.Boot(), d.medianOffset()
 	lasted := d.offset.observe(off, d.config.MaxClockSkew, boot)
-	switch {
+	switch behindLog := d.lastAt.Sub(d.clock.now()) > d.config.MaxClockSkew; {
 	case d.stepping:
-	case d.lastAt.Sub(d.clock.now()) > d.config.MaxClockSkew:
+	case behindLog && !store.KnowsSetClock(d.version):
+		// An older state has no steps, so a wrong one could not be taken back. The time only moves
+		// forward there, if both the log and the clocks say that it is behind.
+		if off > 0 && lasted >= stepAfter {
+			d.setClock(Clock{Wall: d.clock.now().Add(off), Boot: boot})
+		}
+	case behindLog:
 		d.stepClock(0) // an earlier leader was ahead
 	case off.Abs() > d.config.MaxClockSkew:
 		d.env.Emit(ProbeClockOff)
