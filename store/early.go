@@ -34,7 +34,7 @@ func recentlyEarly(j *orrerypb.JobState, now int64) bool {
 
 // noteEarly records which runs of a job are early, and reports whether that has changed.
 func (c *transaction) noteEarly(j *job) bool {
-	if !c.raisedTo(versionFiredOnce) || j.LastDecidedNs <= c.meta.LastAtNs {
+	if !c.raisedTo(versionFiredOnce) {
 		return false
 	}
 	c.knowFired(j)
@@ -65,6 +65,7 @@ func (c *transaction) undecide(j *job, next int64) bool {
 	if !c.raisedTo(versionSetClock) || next <= c.at || next > j.LastDecidedNs {
 		return false
 	}
+	c.noteEarly(j) // the last chance: a stamp from before the step may have hidden that they are ahead
 	c.markEarly(j)
 	j.LastDecidedNs = c.at
 	return true

@@ -92,7 +92,7 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs {
 			continue
 		}
-		if c.noteEarly(j) {
+		if j.LastDecidedNs > c.meta.LastAtNs && c.noteEarly(j) {
 			answer.Changed = true
 		}
 		if !c.mayMove(j, moved) {

@@ -115,7 +115,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		"api":       {m.apiOptions([]httpapi.Token{{}}, errNoServer), []string{"MaxRestore"}},
 		"its API":   {backend{m}.Self(), nil},
 		"telemetry": {telemetryOf(m.cfg), nil},
-		"actors":    {ports, []string{"Disk", "Records", "Status", "NoParams", "Watcher", "Tags"}},
+		"actors":    {ports, []string{"Disk", "Records", "Status", "NoParams", "NoOffers", "Diverged", "Watcher", "Tags"}},
 	} {
 		for _, name := range unset(reflect.ValueOf(c.cfg)) {
 			if !slices.Contains(c.not, name) {
