@@ -4,17 +4,26 @@ SIM ?= go run ./cmd/sim
 VERSION ?= $(shell deploy/version)
 BUSYBOX ?= $(shell command -v busybox)
 
+# $(call packages_with,REGEXP) lists the packages that have a test file with a matching line.
+packages_with = $(sort $(dir $(addprefix ./,$(shell git grep --untracked -lE '$(1)' -- '*_test.go'))))
+
 .PHONY: help
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 16
 
 .PHONY: ci
-ci: ## run all checks, as CI does
+ci: ## run all checks, as CI does; .ci/run help lists its stages
 	.ci/run
 
+.PHONY: test
+test: ## run go test ./... in every module
+	$(foreach module,. $(wildcard cmd/orrery-executor-*),go test -C $(module) -count=1 ./... &&) true
+
 .PHONY: test-long
-test-long: ## run the tests that go test ./... skips: real clusters under faults, and browser tests; RUN=regexp selects some
-	LONG=1 go test -timeout 30m -run '$(RUN)' $$(git grep -l 'longtest\.Only' -- '*_test.go' ':!cmd/internal/lab/sandbox' | xargs -n1 dirname | sort -u | sed 's|^|./|')
+RUN ?= _long$$
+# One package at a time, so that no other load disturbs a cluster or a browser.
+test-long: ## run the tests named *_long: real clusters, browsers, brokers and the sandbox; RUN=regexp selects some
+	LONG=1 go test -count=1 -p 1 -timeout 30m -run '$(RUN)' $(call packages_with,^func Test.*_long\b)
 
 .PHONY: sandbox
 sandbox: ## build the agent for the sandbox and print its path; otherwise the first run builds it
@@ -22,13 +31,13 @@ sandbox: ## build the agent for the sandbox and print its path; otherwise the fi
 
 .PHONY: proto
 proto: ## generate Go code from proto/orrery.proto
-	go tool -modfile=tools.mod buf lint
-	go tool -modfile=tools.mod buf generate
+	go tool -modfile=.ci/tools.mod buf lint --config .ci/buf.yaml
+	go tool -modfile=.ci/tools.mod buf generate --config .ci/buf.yaml --template .ci/buf.gen.yaml
 
 .PHONY: golden
 golden: ## regenerate all golden files; review the diff
 	go test ./cmd/internal/api -run TestClientTypes -update
-	go test . ./cmd/internal/api ./cmd/internal/config ./cmd/internal/httpapi ./cmd/internal/notify ./cmd/internal/observe ./cmd/internal/rehearse ./cmd/internal/web ./cmd/orrery ./cmd/sim ./netsim ./sim ./sim/scenario ./store -update
+	go test $(call packages_with,flag.Bool."update") -update
 
 .PHONY: zoneinfo
 zoneinfo: ## update zoneinfo.zip from Debian's tzdata; the tests show which due times change
@@ -36,7 +45,7 @@ zoneinfo: ## update zoneinfo.zip from Debian's tzdata; the tests show which due 
 	cd out/zones && apt-get update -qq && apt-get download tzdata && dpkg-deb -x tzdata_*.deb .
 	zic -b slim -d out/zones/compiled out/zones/usr/share/zoneinfo/tzdata.zi
 	cp out/zones/usr/share/zoneinfo/tzdata.zi out/zones/compiled
-	go run ./cmd/internal/zones/pack out/zones/compiled zoneinfo.zip
+	go run ./cmd/internal/machine/zones/pack out/zones/compiled internal/schedule/zoneinfo.zip
 
 .PHONY: readme
 readme: ## update the sample run in docs/simulator.md
@@ -45,7 +54,7 @@ readme: ## update the sample run in docs/simulator.md
 .PHONY: pictures
 pictures: ## take screenshots of the web interface: all into out/pictures, the README's into docs/pictures
 	rm -rf out/pictures && mkdir -p out/pictures
-	go test ./cmd/internal/web -count=1 -run TestPictures -pictures $(CURDIR)/out/pictures
+	LONG=1 go test ./cmd/internal/web -count=1 -run TestPictures_long -pictures $(CURDIR)/out/pictures
 	for page in now job execution; do \
 		cp out/pictures/$$page-1200-light.png docs/pictures/ui-$$page.png && cp out/pictures/$$page-390-dark.png docs/pictures/ui-$$page-phone.png || exit 1; \
 	done
@@ -71,23 +80,33 @@ sim-smoke: ## simulate the smoke set with seeds 1 to 5, and the must-fail and bu
 sim-faults: ## simulate the faults set with seeds 1 to 20
 	$(SIM) run scenarios/ --set faults --seeds 1..20
 
+.PHONY: sim-budgets
+sim-budgets: ## simulate each fault of docs/faults.md with seeds 1 to 50
+	$(SIM) run scenarios/budgets --seeds 1..50
+
 .PHONY: sim-sandbox
 sim-sandbox: ## run the sandbox's tests, all fault scenarios and 200 swarms with the production agent (an hour or more)
-	LONG=1 go test ./cmd/internal/lab/sandbox/...
+	LONG=1 go test -timeout 30m ./cmd/internal/lab/sandbox/...
 	$(SIM) run scenarios/ --set faults --engine sandbox
 	$(SIM) run scenarios/must-fail scenarios/bugs --engine sandbox --seeds 1..3
-	$(SIM) explore scenarios/swarm --engine sandbox --seeds 200 --out out/failures
+	$(SIM) explore scenarios/swarm-upgrade --engine sandbox --seeds 200 --out out/failures
 
 .PHONY: sim-soak
 sim-soak: ## simulate the large and long scenarios and 20,000 swarms (overnight)
 	$(SIM) run scenarios/thundering-herd scenarios/many-members scenarios/long-haul
-	$(SIM) explore scenarios/swarm --seeds 20000
+	$(SIM) explore scenarios/swarm --seeds 15000
+	$(SIM) explore scenarios/swarm-upgrade --seeds 5000
 
 .PHONY: campaign
 FOR ?= 1h
-campaign: ## try new seeds on all cores for FOR=1h, resuming out/campaign.json; the report is out/campaign.html
+CAMPAIGN ?= out/campaign
+campaign: ## try new seeds on all cores, or JOBS, for FOR=1h, resuming out/campaign.json; the report is out/campaign.html
 	go build -trimpath -ldflags '-X main.version=$(VERSION)' -o out/sim ./cmd/sim
-	out/sim campaign out/campaign.json --for $(FOR)
+	out/sim campaign $(CAMPAIGN).json --for $(FOR) $(if $(JOBS),--jobs $(JOBS))
+
+.PHONY: campaign-page
+campaign-page: ## run a campaign of this commit alone for FOR=1h, and write docs/campaign.html, even if a promise breaks
+	page=out/campaign-$(VERSION)/campaign; $(MAKE) campaign CAMPAIGN=$$page; code=$$?; cp $$page.html docs/campaign.html && exit $$code
 
 .PHONY: mutants
 mutants: ## break each protocol rule in turn and update the table in docs/dev/mutants.md
@@ -98,7 +117,7 @@ mutants-sandbox: ## the same in the sandbox, for the second table (15 minutes)
 	$(SIM) mutants --engine sandbox --for 3m --format markdown --into docs/dev/mutants.md
 
 .PHONY: mutation-test
-PACKAGES ?= ./cmd/internal/cluster/... ./cmd/internal/disk ./cmd/internal/executor/... ./cmd/internal/host ./cmd/internal/observe
+PACKAGES ?= ./cmd/internal/cluster/... ./cmd/internal/machine/disk ./cmd/internal/executor/... ./cmd/internal/machine/host ./cmd/internal/agent/observe
 mutation-test: ## apply 100 mutations to PACKAGES and list those that no test catches; see docs/dev/contributing.md
 	go run ./cmd/internal/lab/mutation -n 100 $(PACKAGES)
 
@@ -117,7 +136,7 @@ packages-test: ## install, upgrade, remove and purge this platform's packages un
 .PHONY: manifests
 # Kubernetes' types are most of the build, and need no optimization here.
 manifests: ## validate deploy/kubernetes and the chart, check that they are equal, and run the setup commands
-	go run -modfile=deploy/tools.mod -gcflags='k8s.io/...=-N -l -dwarf=false' cmd/internal/manifests/*.go | .ci/kubernetes
+	go run -modfile=deploy/tools.mod -gcflags='k8s.io/...=-N -l -dwarf=false' cmd/internal/lab/manifests/*.go | .ci/kubernetes
 
 .PHONY: image
 image: ## build the container image orrery; it has a shell if the host has a static busybox
@@ -141,12 +160,12 @@ compose-test: image ## test the cluster of docker-compose.yml: replication, plac
 	.ci/compose-test
 
 FORMER ?= 1879a41 48d6b2b f67f7f8
+# The release with version 6 of the log. One test upgrades through it, so it cannot start from it.
+SIXTH = f67f7f8
 .PHONY: upgrade-test
-upgrade-test: $(FORMER:%=out/orrery-%) out/orrery-f67f7f8 ## test the upgrade from each release, or from FORMER=COMMIT: rolling while jobs run, and the replay of its logs
-	for former in $(FORMER); do \
-		LIVE_FORMER=$(CURDIR)/out/orrery-$$former LIVE_SIXTH=$(CURDIR)/out/orrery-f67f7f8 go test -count=1 -v \
-			./cmd/internal/lab/live/livetest ./cmd/internal/lab/apimodel -run 'AFormerRelease|OfARelease' || exit 1; \
-	done
+upgrade-test: $(FORMER:%=out/orrery-%) out/orrery-$(SIXTH) ## run the tests named *_upgrade from each release, or from FORMER=COMMIT: a rolling upgrade, and the replay of its logs
+	$(foreach former,$(FORMER),LIVE_FORMER=$(CURDIR)/out/orrery-$(former) LIVE_SIXTH=$(CURDIR)/out/orrery-$(SIXTH) \
+		go test -count=1 -p 1 -run '_upgrade$$' $(if $(filter $(SIXTH),$(former)),-skip Version6Dropped) $(call packages_with,^func Test.*_upgrade\b) &&) true
 
 out/orrery-%:
 	rm -rf out/former-$* && mkdir -p out/former-$* && git archive $* | tar -x -C out/former-$*

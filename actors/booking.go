@@ -12,13 +12,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// The leader's part in bookings is to say whether a pause holds them back: the Gateway for a new one, the
-// Scheduler for those that have waited.
+// The leader decides whether a pause holds a booking back. The Gateway does so for a new booking, and the
+// Scheduler for bookings that have waited.
 
 // maxSource is the maximum length of what a booking says about its source: a path.
 const maxSource = 4096
 
-// book returns the command that books a run. Without a key, that of the request is used.
+// book returns the command that books a run. A booking without a key gets the request's id as its key.
 func (e jobEdit) book(request *orrerypb.BookRequest, id string, env Env) (*orrerypb.Command_Book, error) {
 	request = proto.CloneOf(request)
 	request.Key = cmp.Or(request.Key, id)
@@ -39,20 +39,20 @@ func (e jobEdit) book(request *orrerypb.BookRequest, id string, env Env) (*orrer
 	if err := store.CheckValues(e.Definition, request.Values); err != nil && !request.Unchecked {
 		return nil, err
 	}
-	command.Paused = holding(env, e.Catalog.JobPauses(e.at, e.at), &e.Job) != nil
+	command.Paused = holdingPauses(env, e.Catalog.JobPauses(e.at, e.at), &e.Job) != nil
 	command.Date = int32(e.Job.DateAt(e.Config, at))
 	return &orrerypb.Command_Book{Book: command}, nil
 }
 
-// holding returns those of the pauses in force that hold back the bookings of a job, or nil.
-func holding(env Env, inForce orrery.Pauses, job *orrery.Job) orrery.Pauses {
+// holdingPauses returns the pauses in inForce that hold back the bookings of a job, or nil.
+func holdingPauses(env Env, inForce orrery.Pauses, job *orrery.Job) orrery.Pauses {
 	if inForce == nil || env.Knob(KnobBookInPause) {
 		return nil
 	}
 	return inForce.OfJob(job.Name, job.Scope())
 }
 
-// booked returns the items that start the due bookings of jobs, and the moves that hold paused ones.
+// booked returns the items that start the due bookings of jobs, and the moves that hold paused jobs.
 func (s *Scheduler) booked(jobs []store.BookedJob) (items []DueItem, holds []*orrerypb.MovedDue) {
 	if len(jobs) == 0 {
 		return nil, nil
@@ -60,7 +60,7 @@ func (s *Scheduler) booked(jobs []store.BookedJob) (items []DueItem, holds []*or
 	now := s.now()
 	inForce := s.catalog.JobPauses(now, now)
 	for _, job := range jobs {
-		switch pauses := holding(s.env, inForce, &job.Job); {
+		switch pauses := holdingPauses(s.env, inForce, &job.Job); {
 		case pauses == nil:
 			s.env.Emit(ProbeBookingWaited)
 			items = append(items, DueItem{Item: &orrerypb.FireItem{Uid: job.Record.GetUid(), Version: job.Record.GetVersion(), Bookings: uint32(job.Due)}})

@@ -27,7 +27,7 @@ func cancelExecution(id uint64) *orrerypb.Request {
 }
 
 // wantBooked compares the keys of the executions so far, and when they were created.
-func (w *week) wantBooked(want string) {
+func (w *weekHarness) wantBooked(want string) {
 	w.t.Helper()
 	var got []string
 	for _, e := range w.effects {
@@ -41,7 +41,7 @@ func (w *week) wantBooked(want string) {
 }
 
 func TestABookingStartsAtItsTimeUnderAnyLeader(t *testing.T) {
-	w, job := newWeek(t), shell("a", "@manually")
+	w, job := newWeekHarness(t), shell("a", "@manually")
 	job.Timezone = "Pacific/Auckland"
 	w.do(putJob(job), bookAt("late", "3 14:00"), bookAt("moved", "5 09:00"), bookAt("moved", "2 13:00"))
 	w.until("3 09:00")
@@ -55,7 +55,7 @@ func TestABookingStartsAtItsTimeUnderAnyLeader(t *testing.T) {
 }
 
 func TestBookingsWaitForRoom(t *testing.T) {
-	w, job := newWeek(t), shell("a", "@manually")
+	w, job := newWeekHarness(t), shell("a", "@manually")
 	job.Overlap = uint32(orrery.OverlapSkip)
 	w.do(putJob(job), bookAt("first", "2 12:00"), bookAt("second", "2 12:00"))
 	if a := w.try(book(&orrerypb.BookRequest{Name: "a", Key: "message", NeedsRoom: true})); !a.NoRoom {
@@ -69,14 +69,14 @@ func TestBookingsWaitForRoom(t *testing.T) {
 
 func TestPausesHoldBookingsBack(t *testing.T) {
 	for knob, want := range map[string]string{"": "dated 2 16:30, now 2 16:30", KnobBookInPause: "dated 2 14:00, now 2 15:00"} {
-		w := newWeek(t, knob)
+		w := newWeekHarness(t, knob)
 		w.do(putJob(shell("a", "@manually")), putPause(afternoon(orrery.MissedSkip)), bookAt("dated", "2 14:00"))
 		w.until("2 15:00")
 		w.do(book(&orrerypb.BookRequest{Name: "a", Key: "now"}))
 		w.until("2 17:00")
 		w.wantBooked(want)
 	}
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putJob(shell("a", "0 0 9 * *")), putPause(afternoon(orrery.MissedSkip)), bookAt("resumed", "2 14:00"), bookAt("global", "2 15:30"))
 	w.until("2 15:00")
 	w.do(resumePause("p", orrery.MissedDefault), pause(true))
@@ -86,7 +86,7 @@ func TestPausesHoldBookingsBack(t *testing.T) {
 }
 
 func TestABookingThatCannotRunIsRefused(t *testing.T) {
-	w, job := newWeek(t), shell("a", "")
+	w, job := newWeekHarness(t), shell("a", "")
 	job.Params = map[string]*orrerypb.Param{"customer": {Type: uint32(orrery.ParamNumber)}}
 	w.do(putJob(job))
 	good := &orrerypb.Values{Plain: map[string]string{"customer": "42"}}
@@ -107,7 +107,7 @@ func TestABookingThatCannotRunIsRefused(t *testing.T) {
 }
 
 func TestDoneKeysAreForgottenAfterAWeek(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putJob(shell("a", "@manually")), bookAt("k", "2 12:00"), cancelExecution(1))
 	w.until("9 11:59")
 	w.do(book(&orrerypb.BookRequest{Name: "a", Key: "k"}))
@@ -118,7 +118,7 @@ func TestDoneKeysAreForgottenAfterAWeek(t *testing.T) {
 
 // bookRun books a few keys again and again under faults. Each that was confirmed runs, and none twice.
 func bookRun(draw func(int) int, n int, knob string) error {
-	c := newCell(draw)
+	c := newServerHarness(draw)
 	defer c.state.Close()
 	if c.raise(); knob != "" {
 		c.state.Mutate(knob)
@@ -183,7 +183,7 @@ func TestEachBookingMakesOneExecution(t *testing.T) {
 }
 
 func TestCopiesOfABookingShareOneWaitForTheVersion(t *testing.T) {
-	c := newCell(seeded(1))
+	c := newServerHarness(seeded(1))
 	defer c.state.Close()
 	c.must(putJob(shell("a", "@manually")))
 	c.ask("m2", bookAt("k", "2 12:00"))

@@ -27,7 +27,7 @@ type chainWake struct{ turn uint64 }
 //	                            ▲ │                  │
 //	               outbox_added │ │no rows           │no progress
 //	                            │ ▼                  ▼
-//	                           empty              pausing ──wake──▶ reading
+//	                           empty              pausing ──wake, outbox_added──▶ reading
 type Chain struct {
 	env Env
 
@@ -39,7 +39,7 @@ type Chain struct {
 	fresh bool   // nothing was read in this leadership yet
 
 	open     int  // Triggers without an outcome; only while proposing
-	progress bool // a Trigger changed something
+	progress bool // a Trigger changed something, or a row was added
 }
 
 type chainStep uint8
@@ -72,7 +72,7 @@ func (c *Chain) Receive(msg any) {
 	case ClockSet:
 		c.clock.Clock = m.Clock
 	case Happened:
-		if c.step == chainEmpty { // otherwise it reads again anyway
+		if c.progress = true; c.step == chainEmpty || c.step == chainPausing { // otherwise it reads again anyway
 			c.read()
 		}
 	case OutboxRead:

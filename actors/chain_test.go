@@ -14,7 +14,7 @@ import (
 // chainRun ends executions of a parent under faults, and checks that each leads to one decision about
 // its child.
 func chainRun(draw func(int) int, n int, knobs ...string) error {
-	c := newCell(draw, knobs...)
+	c := newServerHarness(draw, knobs...)
 	defer c.state.Close()
 	child := shell("child", "")
 	child.Needs = []*orrerypb.Need{{Job: "parent", On: uint32(orrery.NeedAlways)}}
@@ -39,13 +39,13 @@ func chainRun(draw func(int) int, n int, knobs ...string) error {
 }
 
 // cancel ends the execution that a run created, if it is known.
-func (c *cell) cancel(run uint64) {
+func (c *serverHarness) cancel(run uint64) {
 	if answer := c.answer(run); answer.GetExecution() != 0 {
 		c.ask("m1", &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: answer.GetExecution()}}})
 	}
 }
 
-func (c *cell) checkChain() {
+func (c *serverHarness) checkChain() {
 	ended, followed := map[uint64]bool{}, map[uint64]int{}
 	for _, e := range c.effects {
 		switch {
@@ -132,13 +132,26 @@ func TestChainPausesWithoutProgress(t *testing.T) {
 			env := newTestChain()
 			env.give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref, Rows: rows(1)})
 			outcome.Ref = asked[Propose](t, env).Ref
-			env.give(outcome, Happened{})
+			env.give(outcome)
 			if sent := env.taken(); len(sent) != 0 {
 				t.Fatalf("sent without a pause: %v", sent)
 			}
 			env.pass(chainPause)
 			asked[ReadOutbox](t, env)
 		})
+	}
+}
+
+func TestANewRowEndsTheChainsPause(t *testing.T) {
+	for _, during := range []bool{true, false} {
+		env := newTestChain()
+		env.give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref, Rows: rows(1)})
+		if unknown := (Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateUnknown}); during {
+			env.give(Happened{}, unknown)
+		} else {
+			env.give(unknown, Happened{})
+		}
+		asked[ReadOutbox](t, env)
 	}
 }
 

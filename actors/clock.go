@@ -10,9 +10,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Clock is the cluster's time, as a function of a machine's boot-time clock. All leader actors
-// get the same one from the Store, so jumps of a wall clock do not affect them. The zero Clock
-// is unknown.
+// Clock is the cluster's time, as a function of a machine's boot-time clock. All leader actors get
+// the same Clock from the Store, so jumps of a wall clock do not affect them. The zero Clock is
+// unknown.
 type Clock struct {
 	Wall time.Time // at Boot
 	Boot time.Duration
@@ -72,9 +72,9 @@ func (c leaderClock) leaderTime() store.LeaderTime {
 	return store.LeaderTime{Now: c.now(), Term: c.term, Gained: c.At(c.gained), Ahead: c.ahead}
 }
 
-// The cluster's time passes from leader to leader: each grant carries it and each heartbeat
-// returns it, so a new leader usually knows it. Only if no member does is it computed from the
-// members' wall clocks. From then on it follows their median.
+// The cluster's time passes from leader to leader: each grant carries it and each heartbeat returns
+// it, so a new leader usually knows it. If no member knows the time, the leader computes it from
+// the members' wall clocks. From then on the time follows their median.
 
 const (
 	// skewTolerance is how far the median may be off without a correction: the usual error of clocks
@@ -89,7 +89,7 @@ const (
 	// starts work that is not due, or holds all work up, and a time server's error is often over in seconds.
 	stepAfter = 10 * time.Second
 
-	// nearStamp: a clock that is at most this far past the last stamp in the log is taken to be right.
+	// nearStamp is how far past the last stamp in the log a clock may be and still be taken as right.
 	nearStamp = time.Minute
 )
 
@@ -113,8 +113,8 @@ type memberClock struct {
 // stay full, and too short for the clocks to drift.
 const clockWindow = 30 * time.Second
 
-// observe reads the clock from a heartbeat that arrived at boot. On a fast link, the heartbeat before it has been
-// granted by the time it is sent.
+// observe reads the clock from a heartbeat that arrived at boot. On a fast link, a member has the grant for its
+// previous heartbeat before it sends the next; an older grant shows a slow link.
 func (c *memberClock) observe(h *orrerypb.Heartbeat, boot, every time.Duration) {
 	offset := boot - time.Duration(h.GetSentNs())
 	switch {
@@ -163,8 +163,8 @@ func (d *Dispatcher) adoptTime(h *orrerypb.Heartbeat) {
 
 // findTime computes the time from the members' clocks when no member knows it, because all agents
 // have just started. It needs a majority of the servers, and takes the median. Between two middle
-// clocks, the last stamp in the log decides: a clock behind it is wrong, and the only one shortly
-// after it is right. Otherwise the longer uptime decides.
+// clocks, the last stamp in the log decides: a clock that is behind that stamp is wrong, and if
+// only one clock is shortly after it, that clock is right. Otherwise the longer uptime decides.
 func (d *Dispatcher) findTime() {
 	if d.raiseEmptyState() || !d.heardMajority() {
 		return
@@ -201,16 +201,16 @@ func (d *Dispatcher) setClock(c Clock) {
 	d.env.Send(Address{Actor: StoreName}, SetClock{d.term, c})
 }
 
-// followClocks corrects the time toward the median of the members' clocks. It slews a small
-// offset, and steps a large one through the log once it has lasted.
+// followClocks corrects the time toward the median of the members' clocks. It slews a small offset.
+// It corrects a large offset by a step through the log, once the offset has lasted for stepAfter.
 func (d *Dispatcher) followClocks() {
 	boot, off := d.env.Boot(), d.medianOffset()
 	lasted := d.offset.observe(off, d.config.MaxClockSkew, boot)
 	switch behindLog := d.lastAt.Sub(d.clock.now()) > d.config.MaxClockSkew; {
 	case d.stepping:
 	case behindLog && !store.KnowsSetClock(d.version):
-		// An older state has no steps, so a wrong one could not be taken back. The time only moves
-		// forward there, if both the log and the clocks say that it is behind.
+		// An older state records no steps, so a wrong step could not be taken back. There the time only
+		// moves forward, and only if both the log and the clocks say that it is behind.
 		if off > 0 && lasted >= stepAfter {
 			d.setClock(Clock{Wall: d.clock.now().Add(off), Boot: boot})
 		}
@@ -246,9 +246,10 @@ func (l *lastingOffset) observe(off, skew, boot time.Duration) time.Duration {
 	return boot - l.since
 }
 
-// medianOffset returns how far the median is ahead of the time, or 0 if the time lies between the two
-// middle clocks. A silent member counts as agreeing until it is lost, so only a majority of all
-// members changes the time. A clock is behind only by what a slow link cannot explain. It records which clocks agree.
+// medianOffset returns how far the median is ahead of the time, or 0 if the time lies between the two middle clocks.
+// A silent member counts as agreeing until it is lost, so only a majority of all members changes the time. A clock
+// counts as behind only by the amount that a slow link cannot explain. medianOffset also records which clocks agree
+// with the time.
 func (d *Dispatcher) medianOffset() time.Duration {
 	now, clocks := d.clock.now(), d.clocks()
 	common, most := agreement(clocks, d.config.MaxClockSkew)

@@ -122,16 +122,16 @@ func TestAGrantCarriesTheTime(t *testing.T) {
 	}
 }
 
-// timed is a desk with members whose clocks are off.
-type timed struct {
-	*desk
+// skewedHarness is a harness with members whose clocks are off.
+type skewedHarness struct {
+	*dispatcherHarness
 	off  map[string]time.Duration
 	up   map[string]time.Duration // since their machines' starts; 0: as long as the leader's
 	late time.Duration            // how long their heartbeats travel
 }
 
-func newTimed(t *testing.T, off map[string]time.Duration) *timed {
-	k := &timed{desk: newDesk(t), off: off, up: make(map[string]time.Duration)}
+func newSkewedHarness(t *testing.T, off map[string]time.Duration) *skewedHarness {
+	k := &skewedHarness{dispatcherHarness: newDispatcherHarness(t), off: off, up: make(map[string]time.Duration)}
 	for _, name := range slices.Sorted(maps.Keys(off)) {
 		k.roster = append(k.roster, Member{Name: name, Incarnation: 1, Server: name[0] == 's'})
 	}
@@ -139,16 +139,16 @@ func newTimed(t *testing.T, off map[string]time.Duration) *timed {
 }
 
 // beats lets a second pass after a heartbeat of each member.
-func (k *timed) beats() {
+func (k *skewedHarness) beats() {
 	k.hear()
 	k.pass(time.Second)
 	k.settle()
 }
 
 // hear is a heartbeat of each member.
-func (k *timed) hear() {
+func (k *skewedHarness) hear() {
 	for _, name := range slices.Sorted(maps.Keys(k.off)) {
-		for _, g := range heardBy[*orrerypb.HeartbeatGranted](k.desk, name) {
+		for _, g := range heardBy[*orrerypb.HeartbeatGranted](k.dispatcherHarness, name) {
 			k.session[name] = g.GetSession()
 		}
 		h := k.heartbeat(name)
@@ -185,7 +185,7 @@ func TestTheTimeFollowsTheMedianOfAllClocks(t *testing.T) {
 		"and one that is ahead, or long behind is":    {off: map[string]time.Duration{"s2": h, "s3": h}, up: map[string]time.Duration{"s2": s}, want: h, step: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newTimed(t, c.off)
+			k := newSkewedHarness(t, c.off)
 			k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 			k.lead()
 			maps.Copy(k.up, c.up)
@@ -225,7 +225,7 @@ func TestAStepWaitsUntilTheOffsetHasLasted(t *testing.T) {
 		"a lasting jump":      {[]period{{time.Hour, almost + 5}}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newTimed(t, map[string]time.Duration{"s2": 0, "s3": 0})
+			k := newSkewedHarness(t, map[string]time.Duration{"s2": 0, "s3": 0})
 			k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 			k.lead()
 			for _, p := range append([]period{{0, 3}}, c.periods...) {
@@ -243,7 +243,7 @@ func TestAStepWaitsUntilTheOffsetHasLasted(t *testing.T) {
 
 // A clock that once matched the cluster's time counts, even if its machine has just booted.
 func TestAClockThatWasRightCountsAgain(t *testing.T) {
-	k := newTimed(t, nil)
+	k := newSkewedHarness(t, nil)
 	k.boot = time.Minute
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	k.lead()
@@ -260,7 +260,7 @@ func TestAClockThatWasRightCountsAgain(t *testing.T) {
 
 // Members that are alive but not heard yet count toward the majority.
 func TestAMinorityThatIsHeardDoesNotSetTheTime(t *testing.T) {
-	k := newTimed(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
+	k := newSkewedHarness(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
 	k.roster = append(k.roster, Member{Name: "s4", Incarnation: 1, Server: true}, Member{Name: "s5", Incarnation: 1, Server: true})
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	k.lead()
@@ -293,7 +293,7 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 		"alone, and long set back":                     {off: map[string]time.Duration{}, last: h},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newTimed(t, c.off)
+			k := newSkewedHarness(t, c.off)
 			k.unseen = []string{"s1"}
 			if c.own != 0 {
 				k.boot = c.own
@@ -317,7 +317,7 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 		})
 	}
 	t.Run("any member that knows it supplies it", func(t *testing.T) {
-		k := newTimed(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
+		k := newSkewedHarness(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
 		k.give(LeadershipGained{Term: 1, Boot: k.boot, ClockSet: 7})
 		k.settle()
 		for _, set := range []uint64{6, 7} {
@@ -330,7 +330,7 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 		}
 	})
 	t.Run("not without most servers", func(t *testing.T) {
-		k := newTimed(t, map[string]time.Duration{"m1": 0, "m2": 0, "m3": 0})
+		k := newSkewedHarness(t, map[string]time.Duration{"m1": 0, "m2": 0, "m3": 0})
 		k.unseen = []string{"s1", "s2", "s3"}
 		k.give(LeadershipGained{Term: 1, Boot: k.boot})
 		for range 5 {
@@ -344,7 +344,7 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 
 // Stamps that lie in the future cause a step of the clock.
 func TestNothingFiresDuringAStep(t *testing.T) {
-	k := newDesk(t, "m1")
+	k := newDispatcherHarness(t, "m1")
 	k.lead()
 	k.open("m1")
 	k.forget()
@@ -356,7 +356,7 @@ func TestNothingFiresDuringAStep(t *testing.T) {
 }
 
 func TestFutureStampsStepTheClock(t *testing.T) {
-	k := newTimed(t, map[string]time.Duration{"s2": 0, "s3": 0})
+	k := newSkewedHarness(t, map[string]time.Duration{"s2": 0, "s3": 0})
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	k.apply(&orrerypb.Command{AtNs: wire.Nanos(k.wall.Add(time.Hour)), Body: setPaused(false, false)})
 	k.give(LeadershipGained{Term: 1, Wall: k.wall, Boot: k.boot, LastAt: wire.Time(k.state.Meta().GetLastAtNs()), Version: store.Version})

@@ -100,9 +100,9 @@ type Comparer struct {
 	log     store.Log
 	replica Replica
 
-	diverged  uint64        // the index at which that was found; 0: it has not
+	diverged  uint64        // the index at which the state was found to have diverged; 0: it has not
 	verdict   Verdict       // the latest one that was not unknown
-	choosing  bool          // the choice gets the index of the next round
+	choosing  bool          // ChooseState arrived; the next round sets chosen
 	chosen    uint64        // the index at which this state was chosen; 0: it is not
 	rebuildAt time.Duration // by Boot: the earliest time for the next rebuild
 
@@ -182,7 +182,7 @@ func (c *Comparer) wake(turn uint64) {
 // replays its log up to the difference: an earlier state might agree.
 func (c *Comparer) ask(own HashRead) {
 	if own.Idle {
-		c.log.TransferLeadership() // the Store's own try had no effect
+		c.log.TransferLeadership() // the Store's own transfer had no effect
 	}
 	voters := c.log.Servers()
 	if len(voters) == 0 || own.Index < c.diverged || !own.Compares && c.diverged == 0 {

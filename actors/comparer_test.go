@@ -20,8 +20,8 @@ type votersLog struct {
 func (l *votersLog) Servers() []string   { return l.voters }
 func (l *votersLog) TransferLeadership() { l.transfers++ }
 
-// comparing is the Comparer of m1, with its ports.
-type comparing struct {
+// comparerHarness is the Comparer of m1, with its ports.
+type comparerHarness struct {
 	*fakeEnv
 	log      *votersLog
 	own      HashRead // what the Store answers
@@ -29,11 +29,11 @@ type comparing struct {
 	rebuilds []string
 }
 
-func (c *comparing) SetDiverged(index uint64) { c.diverged = index }
-func (c *comparing) Rebuild(from string)      { c.rebuilds = append(c.rebuilds, from) }
+func (c *comparerHarness) SetDiverged(index uint64) { c.diverged = index }
+func (c *comparerHarness) Rebuild(from string)      { c.rebuilds = append(c.rebuilds, from) }
 
-func newComparing(voters string, diverged uint64) *comparing {
-	c := &comparing{
+func newComparerHarness(voters string, diverged uint64) *comparerHarness {
+	c := &comparerHarness{
 		fakeEnv: newFakeEnv("m1"), log: &votersLog{voters: strings.Fields(voters)}, diverged: diverged,
 		own: HashRead{Index: 50, Term: 2, Hash: 'a', Known: true, Compares: true, Leader: "m2"},
 	}
@@ -43,7 +43,7 @@ func newComparing(voters string, diverged uint64) *comparing {
 }
 
 // ask begins the next round, and returns its questions.
-func (c *comparing) ask() (asked []sentMessage) {
+func (c *comparerHarness) ask() (asked []sentMessage) {
 	c.pass(c.nextTimer().at - c.boot)
 	c.taken()
 	c.give(c.own)
@@ -52,7 +52,7 @@ func (c *comparing) ask() (asked []sentMessage) {
 
 // round runs a round. There is a word for each other voter: its hash, a letter, followed by a digit if it
 // was chosen at that index; or - for no answer.
-func (c *comparing) round(answers string) (verdict Verdict) {
+func (c *comparerHarness) round(answers string) (verdict Verdict) {
 	asked := c.ask()
 	for i, word := range strings.Fields(answers) {
 		q := asked[i].Msg.(*orrerypb.AskHash)
@@ -99,7 +99,7 @@ func TestVerdictsOfAComparison(t *testing.T) {
 		"a non-voter does not count":  {"m2 m3 m4", "a b -", VerdictSplit, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newComparing(test.voters, 0)
+			c := newComparerHarness(test.voters, 0)
 			got := c.round(test.answers)
 			if got != test.want || strings.Join(c.rebuilds, " ") != test.from || (c.diverged == 50) != (got == VerdictDiverged) {
 				t.Errorf("verdict %d, diverged at %d, rebuilt from %v; want %d and %q", got, c.diverged, c.rebuilds, test.want, test.from)
@@ -109,7 +109,7 @@ func TestVerdictsOfAComparison(t *testing.T) {
 }
 
 func TestOlderServersAreNotAsked(t *testing.T) {
-	c := newComparing("m1 m2 m3", 0)
+	c := newComparerHarness("m1 m2 m3", 0)
 	c.own.Compares = false
 	if asked := c.ask(); asked != nil {
 		t.Errorf("it sent %v", asked)
@@ -117,7 +117,7 @@ func TestOlderServersAreNotAsked(t *testing.T) {
 }
 
 func TestAnswersOfEarlierRoundsDoNotCount(t *testing.T) {
-	c := newComparing("m1 m2 m3", 0)
+	c := newComparerHarness("m1 m2 m3", 0)
 	old := c.ask()[0].Msg.(*orrerypb.AskHash)
 	c.pass(answerWithin)
 	c.ask()
@@ -130,7 +130,7 @@ func TestAnswersOfEarlierRoundsDoNotCount(t *testing.T) {
 }
 
 func TestOnlyAgreementPutsAStateBackInUse(t *testing.T) {
-	c := newComparing("m1 m2 m3", 60) // it has restarted
+	c := newComparerHarness("m1 m2 m3", 60) // it has restarted
 	if asked := c.ask(); asked != nil {
 		t.Fatalf("it compares a state from before the difference: %v", asked)
 	}
@@ -146,7 +146,7 @@ func TestOnlyAgreementPutsAStateBackInUse(t *testing.T) {
 }
 
 func TestRebuildsArePacedAndRepeated(t *testing.T) {
-	c := newComparing("m1 m2 m3", 0)
+	c := newComparerHarness("m1 m2 m3", 0)
 	c.round("b b")
 	if c.nextTimer() != nil {
 		t.Fatal("it compares during a rebuild")
@@ -164,7 +164,7 @@ func TestRebuildsArePacedAndRepeated(t *testing.T) {
 }
 
 func TestAChoiceLastsFromASplitToAMajority(t *testing.T) {
-	c := newComparing("m1 m2 m3", 0)
+	c := newComparerHarness("m1 m2 m3", 0)
 	offered := func() bool {
 		c.taken()
 		c.give(HashRead{Asked: &orrerypb.AskHash{Member: "m2"}, Known: true})

@@ -48,22 +48,25 @@ type Dispatcher struct {
 	stopTick    func()
 	stopCollect func()
 
+	fitness   fitness
+	handovers handovers
+
 	ref       uint64                     // latest one issued
 	proposals map[uint64]proposalHandler // handlers of pending proposals
-	inDoubt   []reservation              // of proposals whose fate is unknown
+	inDoubt   map[int64][]reservation    // of proposals whose fate is unknown, by their stamps
 
 	// Members and their sessions.
-	members    map[string]*member
-	haveRoster bool            // the Roster has been read
-	prevLeader string          // the previous leader, which has probably failed: its session is awaited only once it was heard
-	early      map[string]bool // members whose heartbeats for earlyTerm arrived before this server knew that it leads
-	earlyTerm  uint64
-	sessions   uint64 // latest one issued
-	checks     checks
-	version    uint32 // current version of Apply
-	raised     uint32 // the proposed one
+	members         map[string]*member
+	haveRoster      bool            // the Roster has been read
+	prevLeader      string          // the previous leader, which has probably failed: its session is awaited only once it was heard
+	heardEarly      map[string]bool // members whose heartbeats for earlyTerm arrived before this server knew that it leads
+	earlyTerm       uint64
+	sessions        uint64 // latest one issued
+	checks          checks
+	version         uint32 // current version of Apply
+	proposedVersion uint32 // the version that this leader has proposed to raise it to
 
-	dropped []*orrerypb.DroppedWrite // for the raise to store
+	dropped []*orrerypb.DroppedWrite // to be stored by the command that raises the version
 
 	// The time.
 	clock    leaderClock // not known at first, if no member knew it
@@ -71,19 +74,19 @@ type Dispatcher struct {
 	lastAt   time.Time   // latest stamp by earlier leaders, unless it was set since
 	stepping bool        // a SetClock is proposed
 	offset   lastingOffset
-	ownClock memberClock // only agreed is used
+	ownClock memberClock // only its field agreed is used
 
 	// The mirror of the state.
-	attempts   map[orrery.Fence]*attempt
-	executions map[orrery.ExecutionID][]*attempt
-	strays     map[orrery.Fence]stray
-	running    map[orrery.UID]int // running attempts by job, as far as they were read
-	newest     orrery.Fence       // highest one assigned
-	mirrored   bool               // the state has been read
-	openRef    uint64             // of the current page
-	wanted     map[orrery.ExecutionID]bool
-	reading    []orrery.ExecutionID // being read
-	readRef    uint64
+	attempts     map[orrery.Fence]*attempt
+	executions   map[orrery.ExecutionID][]*attempt
+	strays       map[orrery.Fence]stray
+	running      map[orrery.UID]int // running attempts by job, as far as they were read
+	highestFence orrery.Fence       // highest one assigned
+	mirrored     bool               // the state has been read
+	openRef      uint64             // of the current page
+	toRead       map[orrery.ExecutionID]bool
+	reading      []orrery.ExecutionID // being read
+	readRef      uint64
 
 	// To be proposed at the end of this Receive.
 	assigns  []assignment
@@ -94,11 +97,13 @@ type Dispatcher struct {
 	bootsAsked map[string]string // the boot ids in that query, by member
 
 	offers        offers
+	resends       resends // of orders
 	ready         readySweep
 	unplaced      unplaced
 	retries       []*retry // by execution and slot
 	capacityFreed bool     // capacity may have become free in this Receive
 	edits         edits
+	holds         holds
 	lines         lines
 	watches       watches
 }
@@ -123,6 +128,7 @@ func (d *Dispatcher) Receive(msg any) {
 	if d.stale(msg) {
 		return
 	}
+	d.fitness.messages++
 	switch m := msg.(type) {
 	case Start:
 	case LeadershipGained:
@@ -133,21 +139,25 @@ func (d *Dispatcher) Receive(msg any) {
 		if m.Index != d.clockSet {
 			d.clockSet, d.lastAt, d.offset = m.Index, time.Time{}, lastingOffset{}
 		}
-		d.clock.Clock = m.Clock
+		d.clock.Clock, d.holds.told = m.Clock, false
 		d.advance()
 	case StampedAhead:
 		d.lastAt = m.At
 	case CatalogChanged:
-		d.catalog, d.capacityFreed = m.Catalog, true
+		d.catalog, d.capacityFreed, d.holds.told = m.Catalog, true, false
+	case pausesTurn:
+		d.holds.told, d.holds.failed = false, false
 	case dispatcherTick:
 		d.tick()
 	case collected:
 		d.stopCollect = nil
 		d.advance()
 	case finishTurn:
-		d.finishes.rest = nil
+		d.finishes.stopDelay = nil
 	case offerTimer:
 		d.repeatOffers()
+	case resend:
+		d.resendOrder(m)
 	case *orrerypb.OfferAccepted:
 		d.offerAccepted(m)
 	case *orrerypb.Heartbeat:
@@ -158,7 +168,7 @@ func (d *Dispatcher) Receive(msg any) {
 		d.rosterRead(m)
 	case MemberChanged:
 		d.memberChanged(m.Member)
-		d.greet(m.Member)
+		d.announceOnArrival(m.Member)
 		d.advance()
 	case OpenRead:
 		d.openRead(m)
@@ -223,6 +233,10 @@ func (d *Dispatcher) stale(msg any) bool {
 		return m.term != d.term || d.stopCollect == nil
 	case finishTurn:
 		return m.term != d.term
+	case pausesTurn:
+		return m.term != d.term
+	case resend:
+		return d.resends.stale(m)
 	case offerTimer:
 		return m.term != d.term
 	case *orrerypb.OfferAccepted:
@@ -256,13 +270,14 @@ func (d *Dispatcher) stale(msg any) bool {
 func (d *Dispatcher) lead(m LeadershipGained) {
 	d.reset()
 	d.phase, d.term, d.ledAt = dispatcherTakingOver, m.Term, d.env.Boot()
-	d.config, d.version, d.dropped = m.Config.WithDefaults(), m.Version, m.Dropped
+	d.fitness = fitness{tickedAt: d.ledAt, reachedAt: d.ledAt, fitAt: d.ledAt}
+	d.config, d.version, d.dropped = m.Config.WithDefaults(), m.Version, m.Report.GetDropped()
 	d.clock, d.clockSet, d.lastAt = newLeaderClock(d.env, m), m.ClockSet, m.LastAt
 	if m.Silence > d.config.LostAfter {
 		d.oldLeasesEnd = m.Boot + m.Silence
 	}
 	d.env.Send(Address{Actor: RosterName}, RosterWanted{ReplyTo: DispatcherName})
-	d.lines.unread, d.watches.stale = m.Lined, m.Watches
+	d.lines.mustRead, d.watches.stale, d.holds.stored = m.Lined, m.Watches, m.Holds
 	d.readOpen(0)
 	d.armTick()
 	d.stopCollect = d.env.After(d.config.HeartbeatEvery, collected{d.term})
@@ -270,7 +285,7 @@ func (d *Dispatcher) lead(m LeadershipGained) {
 
 // reset discards all state of a leadership.
 func (d *Dispatcher) reset() {
-	for _, stop := range []func(){d.stopTick, d.stopCollect, d.offers.stop} {
+	for _, stop := range []func(){d.stopTick, d.stopCollect, d.offers.stop, d.holds.stop} {
 		if stop != nil {
 			stop()
 		}
@@ -278,14 +293,15 @@ func (d *Dispatcher) reset() {
 	*d = Dispatcher{
 		env: d.env, log: d.log,
 		ref: d.ref, ticks: d.ticks + 1, sessions: d.sessions, // never reused
-		early: d.early, earlyTerm: d.earlyTerm,
+		heardEarly: d.heardEarly, earlyTerm: d.earlyTerm, handovers: d.handovers,
 		checks:     checks{begun: d.checks.begun},
 		proposals:  make(map[uint64]proposalHandler),
 		members:    make(map[string]*member),
 		attempts:   make(map[orrery.Fence]*attempt),
 		executions: make(map[orrery.ExecutionID][]*attempt),
-		wanted:     make(map[orrery.ExecutionID]bool),
+		toRead:     make(map[orrery.ExecutionID]bool),
 		finishes:   finishes{known: make(map[orrery.Fence]bool)},
+		resends:    make(resends),
 		strays:     make(map[orrery.Fence]stray),
 		running:    make(map[orrery.UID]int),
 		offers:     offers{unanswered: make(map[orrery.ExecutionID]int)},
@@ -336,20 +352,23 @@ func (d *Dispatcher) tick() {
 	}
 	d.armTick()
 	d.checkOverdue()
+	d.checkFitness()
 	d.announce()
 	if !d.clock.Known() {
 		d.findTime()
 		return
 	}
-	d.release(d.inDoubt)
-	d.inDoubt = nil
+	for stamp := range d.inDoubt {
+		d.endDoubt(stamp)
+	}
 	d.followClocks()
 	d.raiseVersion()
 	for _, m := range d.membersByName() {
-		d.driveAll(m)
-		d.recallAbsent(m)
+		d.advanceAttempts(m)
+		d.offerToAbsent(m)
 	}
 	d.finishes.requeue()
+	d.holds.failed = false
 	d.checkRetries()
 	d.checkUnplaced()
 	d.checkBoots()
@@ -369,6 +388,9 @@ func (d *Dispatcher) flush() {
 		d.placeWaiting()
 	}
 	d.capacityFreed = false
+	if !d.holds.failed || len(d.assigns) > 0 {
+		d.tellHolds(d.clock.now())
+	}
 	d.sendOffers()
 	d.readWanted()
 	d.proposeAssigns()
@@ -384,9 +406,9 @@ type proposalHandler interface {
 	settle(d *Dispatcher, p Proposed)
 }
 
-// propose submits a command, and calls then with the outcome.
-func (d *Dispatcher) propose(command *orrerypb.Command, then proposalHandler) {
-	d.submit(Propose{Command: d.stamp(command)}, then)
+// propose submits a command, and passes the outcome to handler.
+func (d *Dispatcher) propose(command *orrerypb.Command, handler proposalHandler) {
+	d.submit(Propose{Command: d.stamp(command)}, handler)
 }
 
 // stamp adds to a command when it was computed, and from which catalog.
@@ -395,17 +417,17 @@ func (d *Dispatcher) stamp(command *orrerypb.Command) *orrerypb.Command {
 	return command
 }
 
-func (d *Dispatcher) submit(m Propose, then proposalHandler) {
+func (d *Dispatcher) submit(m Propose, handler proposalHandler) {
 	d.ref++
-	d.proposals[d.ref] = then
+	d.proposals[d.ref] = handler
 	m.ReplyTo, m.Ref, m.Term = DispatcherName, d.ref, d.term
 	d.env.Send(Address{Actor: ProposerName}, m)
 }
 
 func (d *Dispatcher) proposed(m Proposed) {
-	then := d.proposals[m.Ref]
+	handler := d.proposals[m.Ref]
 	delete(d.proposals, m.Ref)
-	then.settle(d, m)
+	handler.settle(d, m)
 }
 
 // tookEffect reports whether a command was applied. If its entry was committed under another

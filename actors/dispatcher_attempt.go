@@ -19,7 +19,8 @@ type attempt struct {
 
 	incarnation uint64 // of the member at assignment
 	cancelling  orrery.Reason
-	offer       time.Duration // that its member must answer before it is sent; 0: none
+	offer       time.Duration // the offer that its member must answer before it is sent; 0: none
+	awaited     bool          // the other attempts of its execution wait for that answer too
 
 	// Read from the state after the assignment; nil until then. The job's version is the one
 	// that the execution fired under.
@@ -27,20 +28,20 @@ type attempt struct {
 	record    *orrerypb.JobRecord
 	job       *orrery.Job
 
-	cost      int  // processCost until its job is known
-	own       bool // assigned under this leadership: no other leader has sent it
-	sent      bool // RunAttempt was sent, by this leader
-	refused   bool // the member reports that it never started, and never will
-	held      bool // the member reported that it has it
-	losing    bool // a Lost is pending
-	maybeLost bool // a Lost may still be applied, so it must be repeated
-	ended     bool // a Finish is pending
-	updated   bool // an edit changed restartable since it fired; UpdateAttempt is sent repeatedly
+	cost         int  // processCost until its job is known
+	assignedHere bool // assigned under this leadership: no other leader has sent it
+	sent         bool // RunAttempt was sent, by this leader
+	refused      bool // the member reports that it never started, and never will
+	held         bool // the member reported that it has it
+	losing       bool // a Lost is pending
+	maybeLost    bool // a Lost may still be applied, so it must be repeated
+	ended        bool // a Finish is pending
+	updated      bool // an edit changed restartable since it fired; UpdateAttempt is sent repeatedly
 
-	orphan   bool          // another machine has its member's name
-	leaseEnd time.Duration // by Boot; of an orphan's machine
-	marked   bool          // as an orphan, in the state
-	marking  bool          // a MarkOrphan is pending
+	orphan       bool          // another machine has its member's name
+	leaseEnd     time.Duration // by Boot; of an orphan's machine
+	markedOrphan bool          // as an orphan, in the state
+	markPending  bool          // a MarkOrphan is pending
 
 	restartable bool // another start could happen elsewhere
 }
@@ -54,8 +55,8 @@ func (d *Dispatcher) readOpen(after orrery.ExecutionID) {
 	})
 }
 
-// openRead mirrors a page of the attempts assigned before this leadership, or after them
-// one of the executions that wait for resources.
+// openRead mirrors a page of executions. The first pages have the attempts that were assigned
+// before this leadership, and later pages the executions that wait for resources.
 func (d *Dispatcher) openRead(m OpenRead) {
 	d.openRef = 0
 	for _, je := range m.Executions {
@@ -66,8 +67,8 @@ func (d *Dispatcher) openRead(m OpenRead) {
 		d.readOpen(orrery.ExecutionID(m.Executions[pageSize-1].Execution.GetId()))
 		return
 	}
-	if d.lines.unread {
-		d.lines.unread, d.lines.reading = false, true
+	if d.lines.mustRead {
+		d.lines.mustRead, d.lines.reading = false, true
 		d.readOpen(0)
 		return
 	}
@@ -94,16 +95,16 @@ func (d *Dispatcher) mirror(je store.JobExecution) {
 		}
 		a.execution, a.record, a.job = x, je.Record, &je.Definition.Job
 		if slot.GetOrphaned() {
-			a.marked, a.leaseEnd = true, d.member(a.member).deadline
+			a.markedOrphan, a.leaseEnd = true, d.member(a.member).deadline
 		}
-		d.setOrphan(a, a.orphan || a.marked)
+		d.setOrphan(a, a.orphan || a.markedOrphan)
 		a.restartable = restartable(*a.job, a.id.N)
 		d.running[orrery.UID(x.GetUid())]++
 		if reason := x.GetCancelling(); reason != "" {
 			a.cancelling = orrery.Reason(reason)
 		}
 		d.followEdits(a)
-		d.drive(a)
+		d.advanceAttempt(a)
 	}
 }
 
@@ -115,7 +116,7 @@ func (d *Dispatcher) assigned(id orrery.AttemptID, fence orrery.Fence, to string
 	a := &attempt{id: id, fence: fence, member: to, incarnation: incarnation}
 	d.attempts[fence] = a
 	d.executions[id.Execution] = append(d.executions[id.Execution], a)
-	d.newest = max(d.newest, fence)
+	d.highestFence = max(d.highestFence, fence)
 	m := d.member(to)
 	m.attempts[fence] = a
 	d.setCost(a, processCost)
@@ -179,15 +180,23 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 				break // it runs elsewhere
 			}
 			a := d.assigned(id, fence, e.GetMember(), e.GetIncarnation())
-			a.own = true
+			a.assignedHere = true
+			d.endDoubt(e.GetAtNs())
 			d.awaitOffer(a)
 			delete(d.unplaced.checkAt, execution)
-			d.wanted[id.Execution] = true
+			d.toRead[id.Execution] = true
 		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
 			if a := d.attempts[fence]; a != nil && a.job != nil && len(a.job.Uses) > 0 && e.GetOutcome() != uint32(orrery.OutcomeSucceeded) && d.env.Knob(KnobHoldInBackoff) {
 				d.lines.leaked = append(d.lines.leaked, a.job.Uses)
 			}
 			d.drop(fence)
+			if e.GetKind() != store.EventAttemptWithdrawn {
+				if first, end := d.retriesOf(execution); first < end { // they may be all that is left of it
+					d.toRead[execution] = true
+				}
+			} else if id.N > 1 { // its back-off has elapsed before, and the Scheduler is slow to repeat itself
+				d.backoffElapsed(BackoffElapsed{Execution: execution, Slot: id.Slot, N: id.N - 1})
+			}
 			if e.GetKind() == store.EventAttemptLost && d.env.Knob(KnobKeepLostSlot) {
 				d.member(e.GetMember()).load += processCost
 			}
@@ -195,12 +204,13 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			d.cancelling(execution, orrery.Reason(e.GetReason()))
 		case store.EventExecutionReady:
 			d.awaitMember(execution)
+			d.forgetRetries(execution) // of slots that were withdrawn
 			if e.GetLined() {
-				d.wanted[execution] = true
+				d.toRead[execution] = true
 			} else {
 				d.sweep(store.TurnOf(e.GetRank(), execution))
 			}
-		case store.EventExecutionClosed, store.EventSkipped, store.EventLeftLine:
+		case store.EventExecutionClosed, store.EventSkipped, store.EventLeftLine, store.EventHeld:
 			delete(d.unplaced.checkAt, execution)
 			d.forgetRetries(execution)
 			d.leaveLine(execution)
@@ -218,13 +228,13 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 
 // readWanted requests the executions of newly assigned attempts and of strays.
 func (d *Dispatcher) readWanted() {
-	if d.readRef != 0 || len(d.wanted) == 0 {
+	if d.readRef != 0 || len(d.toRead) == 0 {
 		return
 	}
-	ids := slices.Sorted(maps.Keys(d.wanted))
+	ids := slices.Sorted(maps.Keys(d.toRead))
 	ids = ids[:min(len(ids), pageSize)]
 	for _, id := range ids {
-		delete(d.wanted, id)
+		delete(d.toRead, id)
 	}
 	d.reading = ids
 	d.readRef = d.query(func(ref uint64) any { return ReadExecutions{ReplyTo: DispatcherName, Ref: ref, IDs: ids} })
@@ -249,8 +259,8 @@ func (d *Dispatcher) executionsRead(m ExecutionsRead) {
 	}
 }
 
-// drive takes the next step for an attempt, or repeats the last one.
-func (d *Dispatcher) drive(a *attempt) {
+// advanceAttempt takes the next step for an attempt, or repeats the last one.
+func (d *Dispatcher) advanceAttempt(a *attempt) {
 	m := d.member(a.member)
 	if a.losing || a.ended || a.job == nil || m.unreconciled {
 		return // it is ending, or too little is known yet
@@ -259,7 +269,7 @@ func (d *Dispatcher) drive(a *attempt) {
 	case a.maybeLost:
 		d.markLost(a, orrery.ReasonSilent)
 	case a.orphan:
-		d.driveOrphan(a)
+		d.advanceOrphan(a)
 	case m.session == 0 && a.unstarted() && d.env.Boot() >= m.deadline:
 		d.markLost(a, orrery.ReasonSilent) // even if the job waits for its member
 	case m.session == 0: // the timeout for silent members decides
@@ -281,9 +291,9 @@ func (d *Dispatcher) drive(a *attempt) {
 	}
 }
 
-func (d *Dispatcher) driveAll(m *member) {
+func (d *Dispatcher) advanceAttempts(m *member) {
 	for _, a := range m.byFence() {
-		d.drive(a)
+		d.advanceAttempt(a)
 	}
 	d.cancelStrays(m)
 }
@@ -314,11 +324,14 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 	case m.full():
 		m.enqueue(a.fence)
 		return
-	case d.exceeds(m, a):
+	case d.wouldOverload(m, a):
 		return
 	default:
 		a.sent = true
 		m.busy += a.cost
+		if m.name != d.env.Self() {
+			d.resends.begin(d.env, a.fence)
+		}
 	}
 	if names := a.record.GetSecrets(); len(names) > 0 {
 		d.env.Send(Address{Actor: StoreName}, ReadSecrets{
@@ -343,7 +356,7 @@ func (d *Dispatcher) secretsRead(read SecretsRead) {
 func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 	x, definition := a.execution, a.record.GetJob()
 	values, err := store.ValuesOf(a.job, x)
-	if err != nil { // every leader finds the same, so none has sent it
+	if err != nil { // every leader gets this error, so none has sent the attempt
 		result := &orrerypb.Result{Reason: string(orrery.ReasonParameters), Output: []byte(err.Error())}
 		d.attemptDone(&orrerypb.AttemptDone{Member: a.member, Attempt: a.ref(), Result: result})
 		return
@@ -401,7 +414,7 @@ func (d *Dispatcher) runNext(m *member) {
 		a := m.attempts[m.unsent[0]]
 		m.unsent = m.unsent[1:]
 		if a != nil && !a.sent && !a.held {
-			d.drive(a)
+			d.advanceAttempt(a)
 		}
 	}
 }
@@ -438,11 +451,11 @@ func (d *Dispatcher) reconcile(m *member) {
 		d.setHeld(a, held[a.fence])
 		d.checkOrphan(a, m)
 	}
-	d.driveAll(m)
+	d.advanceAttempts(m)
 }
 
 // unstarted reports whether an attempt certainly never started and never will.
-func (a *attempt) unstarted() bool { return a.refused || a.own && !a.sent && !a.held }
+func (a *attempt) unstarted() bool { return a.refused || a.assignedHere && !a.sent && !a.held }
 
 // markLost declares an attempt lost.
 func (d *Dispatcher) markLost(a *attempt, reason orrery.Reason) {
@@ -488,7 +501,7 @@ func (l lossesProposed) settle(d *Dispatcher, p Proposed) {
 func (d *Dispatcher) cancelling(execution orrery.ExecutionID, reason orrery.Reason) {
 	for _, a := range d.executions[execution] {
 		a.cancelling = reason
-		d.drive(a)
+		d.advanceAttempt(a)
 	}
 }
 
@@ -498,7 +511,7 @@ func (d *Dispatcher) attemptStarted(m *orrerypb.AttemptStarted) {
 		return // a previous incarnation may have lost it since
 	}
 	d.setHeld(a, true)
-	d.drive(a)
+	d.advanceAttempt(a)
 }
 
 // attemptRefused declares an attempt lost immediately: it does not run on the member and never
@@ -516,7 +529,7 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 		return
 	}
 	a.refused = true
-	if m := d.member(a.member); a.cancelling == "" && (a.job == nil || d.catalog.Confinement(a.job).Admits(m.candidate())) { // or it had good reason
+	if m := d.member(a.member); a.cancelling == "" && (a.job == nil || d.catalog.Confinement(a.job).Admits(m.candidate())) { // otherwise the refusal was justified
 		m.refused, m.refusedAt = true, d.env.Boot()
 	}
 	d.markLost(a, orrery.ReasonRefused)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRunAttemptIsRepeatedUntilAnswered(t *testing.T) {
-	k := working(t, orrery.Job{Timeout: time.Minute}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Timeout: time.Minute}, "m1")
 	k.trigger()
 	r := k.theRun("m1")
 	if r.GetSession() != k.session["m1"] || r.GetTerm() != 1 || r.GetIncarnation() != 1 || r.GetTimeoutNs() != int64(time.Minute) || r.GetKillGraceNs() != int64(10*time.Second) {
@@ -17,7 +17,7 @@ func TestRunAttemptIsRepeatedUntilAnswered(t *testing.T) {
 	}
 	k.forget()
 	k.passing(3*time.Second, "m1")
-	if n := len(heardBy[*orrerypb.RunAttempt](k, "m1")); n != 3 {
+	if n := len(heardBy[*orrerypb.RunAttempt](k, "m1")); n != earlyTries+3 {
 		t.Errorf("in three heartbeats it was sent %d times", n)
 	}
 	k.starts("m1", r)
@@ -29,7 +29,7 @@ func TestRunAttemptIsRepeatedUntilAnswered(t *testing.T) {
 }
 
 func TestTheNextLeaderResumesAssignedAttempts(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.trigger()
 	k.trigger()
 	runs := k.runs("m1")
@@ -42,7 +42,7 @@ func TestTheNextLeaderResumesAssignedAttempts(t *testing.T) {
 }
 
 // refuses makes a member refuse the attempt that it received last.
-func (k *desk) refuses(name string, reason orrery.Reason) {
+func (k *dispatcherHarness) refuses(name string, reason orrery.Reason) {
 	k.t.Helper()
 	runs := heardBy[*orrerypb.RunAttempt](k, name)
 	if len(runs) == 0 {
@@ -55,7 +55,7 @@ func (k *desk) refuses(name string, reason orrery.Reason) {
 }
 
 func TestAnAttemptOfAnotherIncarnationIsLostAndNotRestarted(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	kept, gone := k.trigger(), k.trigger()
 	runs := k.runs("m1")
 	k.starts("m1", runs[0])
@@ -72,7 +72,7 @@ func TestAnAttemptOfAnotherIncarnationIsLostAndNotRestarted(t *testing.T) {
 }
 
 func TestAttemptStartedOfAPreviousIncarnationIsIgnored(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
 	late := &orrerypb.AttemptStarted{Term: 1, Attempt: r.GetAttempt(), Member: "m1", Incarnation: 1}
@@ -88,7 +88,7 @@ func TestAttemptStartedOfAPreviousIncarnationIsIgnored(t *testing.T) {
 }
 
 func TestARefusedAttemptIsLostImmediately(t *testing.T) {
-	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
 	refused := &orrerypb.AttemptRefused{Term: 1, Attempt: r.GetAttempt(), Member: "m2", Incarnation: 1, Reason: "refused"}
@@ -104,19 +104,19 @@ func TestARefusedAttemptIsLostImmediately(t *testing.T) {
 // An attempt that certainly never started is placed again, and uses no retry.
 func TestUnstartedAttemptsArePlacedAgain(t *testing.T) {
 	for name, tt := range map[string]struct {
-		before func(k *desk) // what happens to the attempt on m1
-		lost   orrery.Reason // "": it is placed again
+		before func(k *dispatcherHarness) // what happens to the attempt on m1
+		lost   orrery.Reason              // "": it is placed again
 	}{
-		"its member refuses it": {before: func(k *desk) { k.refuses("m1", orrery.ReasonRefused) }},
-		"its member has restarted, and knows that it never began": {before: func(k *desk) {
+		"its member refuses it": {before: func(k *dispatcherHarness) { k.refuses("m1", orrery.ReasonRefused) }},
+		"its member has restarted, and knows that it never began": {before: func(k *dispatcherHarness) {
 			k.restart("m1")
 			k.refuses("m1", orrery.ReasonRefused)
 		}},
-		"its member has restarted, and does not know": {lost: orrery.ReasonRestarted, before: func(k *desk) {
+		"its member has restarted, and does not know": {lost: orrery.ReasonRestarted, before: func(k *dispatcherHarness) {
 			k.restart("m1")
 			k.refuses("m1", orrery.ReasonRestarted)
 		}},
-		"it was sent, and its member is silent": {lost: orrery.ReasonSilent, before: func(k *desk) { k.passing(31*time.Second, "m2") }},
+		"it was sent, and its member is silent": {lost: orrery.ReasonSilent, before: func(k *dispatcherHarness) { k.passing(31*time.Second, "m2") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := upToDate(t, orrery.Job{}, "m1")
@@ -135,7 +135,7 @@ func TestUnstartedAttemptsArePlacedAgain(t *testing.T) {
 	}
 }
 
-func (k *desk) restart(name string) {
+func (k *dispatcherHarness) restart(name string) {
 	for i := range k.roster {
 		if k.roster[i].Name == name {
 			k.roster[i].Incarnation++
@@ -167,7 +167,7 @@ func TestUnsentAttemptsArePlacedAgain(t *testing.T) {
 func TestALossThatWasNotDecidedIsProposedAgain(t *testing.T) {
 	for name, fate := range map[string]Fate{"refused": FateRefused, "unknown": FateUnknown} {
 		t.Run(name, func(t *testing.T) {
-			k := working(t, orrery.Job{}, "m1")
+			k := harnessWithSessions(t, orrery.Job{}, "m1")
 			id := k.trigger()
 			k.fate = fate
 			k.passing(40 * time.Second)
@@ -180,7 +180,7 @@ func TestALossThatWasNotDecidedIsProposedAgain(t *testing.T) {
 }
 
 func TestALossOfUnknownFateIsNeverTakenBack(t *testing.T) {
-	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	k.fate = FateUnknown
 	k.passing(32 * time.Second)
@@ -213,7 +213,7 @@ func TestAResultIsAcknowledgedOnlyFromACommittedFinish(t *testing.T) {
 		"it was proposed and is not decided":  {Proposed{Ref: 1 << 40}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := working(t, orrery.Job{}, "m1")
+			k := harnessWithSessions(t, orrery.Job{}, "m1")
 			k.trigger()
 			r := k.theRun("m1")
 			k.held = true
@@ -242,7 +242,7 @@ func TestAResultIsAcknowledgedOnlyFromACommittedFinish(t *testing.T) {
 }
 
 func TestALateResultIsAttachedAndAcknowledged(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
 	k.passing(40 * time.Second)
@@ -257,7 +257,7 @@ func TestALateResultIsAttachedAndAcknowledged(t *testing.T) {
 }
 
 func TestResultsDuringAFinishShareTheNext(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1", "m2")
+	k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
 	for range 3 {
 		k.trigger()
 	}
@@ -279,7 +279,7 @@ func TestResultsDuringAFinishShareTheNext(t *testing.T) {
 }
 
 func TestAWaitingResultTravelsWithTheNextFire(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.trigger()
 	k.trigger()
 	for _, r := range k.runs("m1") {
@@ -304,7 +304,7 @@ func TestAWaitingResultTravelsWithTheNextFire(t *testing.T) {
 }
 
 func TestAResultTravelsWithTheNextAssign(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.d.members["m1"].capacity = 2 * processCost
 	for range 4 {
 		k.trigger()
@@ -324,7 +324,7 @@ func TestAResultTravelsWithTheNextAssign(t *testing.T) {
 }
 
 func TestACancelIsRepeatedUntilTheAttemptEnds(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
 	k.starts("m1", r)
@@ -355,20 +355,20 @@ func TestStraysAreCancelledIfTheyCouldOverlap(t *testing.T) {
 	atLeastOnce := orrery.Job{Retry: orrery.Retry{Max: 1}, Delivery: orrery.DeliveryAtLeastOnce}
 	for name, tt := range map[string]struct {
 		job       orrery.Job
-		then      func(k *desk, id orrery.ExecutionID)
+		then      func(k *dispatcherHarness, id orrery.ExecutionID)
 		cancelled bool
 	}{
 		"a retry follows":              {orrery.Job{Retry: orrery.Retry{Max: 1}}, nil, true},
 		"the next execution may begin": {orrery.Job{Overlap: orrery.OverlapSkip}, nil, true},
 		"no other start can follow":    {orrery.Job{}, nil, false},
 		"two at once do no harm":       {atLeastOnce, nil, false},
-		"its execution was cancelled": {atLeastOnce, func(k *desk, id orrery.ExecutionID) {
+		"its execution was cancelled": {atLeastOnce, func(k *dispatcherHarness, id orrery.ExecutionID) {
 			k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}}})
 		}, true},
-		"its version is forgotten": {orrery.Job{}, func(k *desk, id orrery.ExecutionID) { k.put(orrery.Job{DisplayName: "another"}) }, true},
+		"its version is forgotten": {orrery.Job{}, func(k *dispatcherHarness, id orrery.ExecutionID) { k.put(orrery.Job{DisplayName: "another"}) }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := working(t, tt.job, "m1")
+			k := harnessWithSessions(t, tt.job, "m1")
 			id := k.trigger()
 			r := k.theRun("m1")
 			k.starts("m1", r)

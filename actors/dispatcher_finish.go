@@ -10,20 +10,20 @@ import (
 
 // finishes queues results for the log, each once.
 type finishes struct {
-	known map[orrery.Fence]bool
-	queue []finish
-	later []finish      // not applied; proposed again at the next tick
-	busy  bool          // a Finish is pending
-	since time.Duration // by Boot; when the last one was proposed
-	rest  func()        // stops the wait for finishEvery; nil: that has passed
+	known     map[orrery.Fence]bool
+	queue     []finish
+	failed    []finish      // not applied; proposed again at the next tick
+	busy      bool          // a Finish is pending
+	since     time.Duration // by Boot; when the last one was proposed
+	stopDelay func()        // stops the wait for finishEvery; nil: that has passed
 }
 
 // finishTurn is a timer of the Dispatcher: the next Finish may be proposed.
 type finishTurn struct{ term uint64 }
 
-// finishEvery is the minimum time between two Finishes. Ends are less urgent than due times: under
-// load they share entries, which leaves the log and the disks to starts. It does not apply to results that
-// can travel with a Fire, or whose slots other executions wait for.
+// finishEvery is the minimum time between two Finishes. Ends are less urgent than due times: under load
+// they share entries, which leaves the log and the disks to starts. The minimum does not apply to results
+// that can share an entry with a Fire, or that free capacity for which other executions wait.
 const finishEvery = 20 * time.Millisecond
 
 type finish struct {
@@ -37,8 +37,8 @@ const maxFinishes = 16 * maxItems
 
 // requeue moves the results that were not applied back into the queue.
 func (f *finishes) requeue() {
-	f.queue = append(f.queue, f.later...)
-	f.later = nil
+	f.queue = append(f.queue, f.failed...)
+	f.failed = nil
 }
 
 // attemptDone submits a result, even a late one: the state decides what it means. The member
@@ -69,12 +69,12 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 // has passed share the next one. more says that a Fire or an Assign follows at once, in the same entry.
 func (d *Dispatcher) proposeFinish(more bool) {
 	f := &d.finishes
-	if f.busy || len(f.queue) == 0 || f.rest != nil && !more && !d.ready.backlogged {
+	if f.busy || len(f.queue) == 0 || f.stopDelay != nil && !more && !d.ready.backlogged {
 		return
 	}
-	if f.rest != nil {
-		f.rest()
-		f.rest = nil
+	if f.stopDelay != nil {
+		f.stopDelay()
+		f.stopDelay = nil
 	}
 	n := min(d.batchSize(), len(f.queue))
 	batch := f.queue[:n:n]
@@ -93,11 +93,11 @@ type finishProposed struct{ batch []finish }
 func (f finishProposed) settle(d *Dispatcher, p Proposed) {
 	d.finishes.busy = false
 	if left := d.finishes.since + finishEvery - d.env.Boot(); left > 0 {
-		d.finishes.rest = d.env.After(left, finishTurn{d.term})
+		d.finishes.stopDelay = d.env.After(left, finishTurn{d.term})
 	}
 	if !tookEffect(p) {
 		d.env.Emit(ProbeResultAgain)
-		d.finishes.later = append(d.finishes.later, f.batch...)
+		d.finishes.failed = append(d.finishes.failed, f.batch...)
 		return
 	}
 	for _, f := range f.batch {

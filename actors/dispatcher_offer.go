@@ -18,20 +18,21 @@ import (
 //	                             └──no answer──▶ withdrawn, and placed again
 //
 // The attempts of one execution start together. If one of its members does not answer, all are
-// withdrawn, and the execution is placed on the members that are there.
+// withdrawn, and the execution is placed on the members that are there. Only a member behind a poor
+// link is not waited for.
 
 const (
 	// offerEvery is how often an unanswered offer is repeated: TCP's shortest retransmission timeout.
 	offerEvery = 200 * time.Millisecond
 
-	// offerTries is after how many repetitions a member counts as absent. That takes at most 1.4 s,
-	// which leaves time to start elsewhere within 2 s. Counting them, not the time, keeps a leader that
-	// stalls from blaming its members.
+	// offerTries is the number of repetitions after which a member counts as absent. That takes at most
+	// 1.4 s, which leaves time to start elsewhere within 2 s. Repetitions are counted instead of time,
+	// so that a leader that stalls does not blame its members.
 	offerTries = 6
 
-	// rollCallAt is the repetition at which all other members are asked too. Machines often fail
+	// askAllAt is the repetition at which all other members are asked too. Machines often fail
 	// together, and the job would otherwise wait for each in turn.
-	rollCallAt = 2
+	askAllAt = 2
 )
 
 // offerTimer is a timer of the Dispatcher: repeat unanswered offers.
@@ -39,44 +40,47 @@ type offerTimer struct{ term uint64 }
 
 // offers is what the Dispatcher knows about its offers to all members.
 type offers struct {
-	due        []*member                  // chosen in this Receive
-	unanswered map[orrery.ExecutionID]int // how many attempts of an execution wait for an answer
+	queued     []*member                  // chosen in this Receive
+	unanswered map[orrery.ExecutionID]int // how many attempts of an execution are awaited
 	stop       func()                     // the timer; nil: it is not set
 }
 
-// memberOffers is what it knows about those to one member. An offer is identified by when it was sent, by Boot.
+// memberOffers is what the Dispatcher knows about its offers to one member. An offer is identified by when it
+// was sent, by Boot.
 type memberOffers struct {
-	understood bool          // its release answers them
-	due        bool          // it is in offers.due
-	latest     time.Duration // the last one that must be answered; 0: there was none
-	accepted   time.Duration // the latest one that it has answered
-	roundTrip  time.Duration // of that one
-	tries      int           // repetitions since its last answer
-	absent     bool          // it missed too many, and gets no work until it answers
-	waiting    []*attempt    // by their offer
+	supported bool          // its release answers them
+	queued    bool          // it is in offers.queued
+	latest    time.Duration // the last one that must be answered; 0: there was none
+	accepted  time.Duration // the latest one that it has answered
+	roundTrip time.Duration // of that one
+	tries     int           // repetitions since its last answer
+	absent    bool          // it missed too many, and gets no work until it answers
+	waiting   []*attempt    // by their offer
 }
 
 func (o *memberOffers) pending() bool { return o.accepted < o.latest }
 
-// offer makes an offer to a member at the end of this Receive. It makes none where the answer is
-// known, or where its absence could not be used: older states cannot withdraw an attempt.
+// offer makes an offer to a member at the end of this Receive. There is no offer to the leader's
+// own member, which is certainly there, nor to a member whose release does not answer offers. Nor
+// is there one while the state's version cannot withdraw an attempt, as a missing answer would
+// change nothing.
 func (d *Dispatcher) offer(m *member) {
 	if d.env.Knob(KnobSendWithoutOffer) || d.env.Knob(KnobAssignWithoutSession) {
 		return
 	}
-	if m.offers.understood && !m.offers.due && m.name != d.env.Self() && store.Withdraws(d.version) {
-		m.offers.due = true
-		d.offers.due = append(d.offers.due, m)
+	if m.offers.supported && !m.offers.queued && m.name != d.env.Self() && store.Withdraws(d.version) {
+		m.offers.queued = true
+		d.offers.queued = append(d.offers.queued, m)
 	}
 }
 
 // sendOffers sends one offer to each member that was chosen in this Receive.
 func (d *Dispatcher) sendOffers() {
-	for _, m := range d.offers.due {
-		m.offers.due, m.offers.latest = false, d.sendOffer(m)
+	for _, m := range d.offers.queued {
+		m.offers.queued, m.offers.latest = false, d.sendOffer(m)
 		d.armOffers()
 	}
-	d.offers.due = d.offers.due[:0]
+	d.offers.queued = d.offers.queued[:0]
 }
 
 func (d *Dispatcher) sendOffer(m *member) (sent time.Duration) {
@@ -93,21 +97,28 @@ func (d *Dispatcher) armOffers() {
 
 // awaitOffer holds a new attempt back until its member has answered the latest offer.
 func (d *Dispatcher) awaitOffer(a *attempt) {
-	if o := &d.member(a.member).offers; o.pending() {
-		a.offer = o.latest
-		o.waiting = append(o.waiting, a)
+	m := d.member(a.member)
+	if !m.offers.pending() {
+		return
+	}
+	a.offer, a.awaited = m.offers.latest, !d.behindPoorLink(m)
+	m.offers.waiting = append(m.offers.waiting, a)
+	if a.awaited {
 		d.offers.unanswered[a.id.Execution]++
 	}
 }
 
-// endOffer ends the wait of an attempt for an answer. It reports whether that was the last wait of its execution.
+// endOffer ends the wait of an attempt for an answer. It reports whether its execution waits for no other.
 func (d *Dispatcher) endOffer(a *attempt) (last bool) {
 	if a.offer == 0 {
 		return false
 	}
 	a.offer = 0
 	id := a.id.Execution
-	if d.offers.unanswered[id]--; d.offers.unanswered[id] > 0 {
+	if a.awaited {
+		d.offers.unanswered[id]--
+	}
+	if d.offers.unanswered[id] > 0 {
 		return false
 	}
 	delete(d.offers.unanswered, id)
@@ -126,7 +137,7 @@ func (d *Dispatcher) offerAccepted(answer *orrerypb.OfferAccepted) {
 		a := o.waiting[0]
 		if o.waiting = o.waiting[1:]; d.endOffer(a) {
 			for _, sibling := range d.executions[a.id.Execution] {
-				d.drive(sibling)
+				d.advanceAttempt(sibling)
 			}
 		}
 	}
@@ -141,13 +152,13 @@ func (d *Dispatcher) repeatOffers() {
 		if !o.pending() || o.absent || m.session == 0 {
 			continue
 		}
-		if o.tries++; o.tries > d.patience(o) {
+		if o.tries++; o.tries > d.allowedMisses(o) {
 			d.env.Emit(ProbeOfferUnanswered)
 			o.absent = true
-			d.driveAll(m)
+			d.advanceAttempts(m)
 			continue
 		}
-		rollCall = rollCall || o.tries == rollCallAt
+		rollCall = rollCall || o.tries == askAllAt
 		if d.env.Boot()-o.latest >= offerEvery/2 || o.tries > 1 { // else the offer has only just left
 			d.sendOffer(m)
 		}
@@ -155,30 +166,31 @@ func (d *Dispatcher) repeatOffers() {
 	}
 	for _, m := range members {
 		if rollCall && !m.offers.pending() && d.eligible(m) {
-			if d.offer(m); m.offers.due {
-				m.offers.tries = rollCallAt
+			if d.offer(m); m.offers.queued {
+				m.offers.tries = askAllAt
 			}
 		}
 	}
 }
 
-// patience returns how many repetitions a member may miss. One that has just answered over a slow
-// link gets twice that round trip: otherwise it would never get work.
-func (d *Dispatcher) patience(o *memberOffers) int {
+// allowedMisses returns how many repetitions a member may miss. A member that has just answered over a
+// slow link gets twice that round trip: otherwise it would never get work.
+func (d *Dispatcher) allowedMisses(o *memberOffers) int {
 	if d.env.Boot()-o.accepted > d.config.LostAfter {
 		return offerTries
 	}
 	return max(offerTries, int(2*o.roundTrip/offerEvery))
 }
 
-// recallAbsent asks an absent member again. It gets work once it answers.
-func (d *Dispatcher) recallAbsent(m *member) {
+// offerToAbsent asks an absent member again. It gets work once it answers.
+func (d *Dispatcher) offerToAbsent(m *member) {
 	if m.offers.absent && m.session != 0 {
 		d.sendOffer(m)
 	}
 }
 
-// withdrawOffered withdraws an attempt whose member is absent, with the first attempts that wait for it.
+// withdrawOffered withdraws an attempt whose member is absent. It also withdraws the other attempts of
+// the execution, if all are first attempts and none has started.
 func (d *Dispatcher) withdrawOffered(a *attempt) {
 	d.markLost(a, orrery.ReasonSilent)
 	siblings := d.executions[a.id.Execution]
@@ -195,5 +207,5 @@ func (d *Dispatcher) resetOffers(m *member) {
 	for _, a := range m.offers.waiting {
 		d.endOffer(a)
 	}
-	m.offers = memberOffers{due: m.offers.due}
+	m.offers = memberOffers{queued: m.offers.queued}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// current is like working, with a state of a version and members of this release.
-func current(t *testing.T, version uint32, job orrery.Job, members ...string) *desk {
-	k := newDesk(t, members...)
+// current is like harnessWithSessions, with a state of a version and members of this release.
+func current(t *testing.T, version uint32, job orrery.Job, members ...string) *dispatcherHarness {
+	k := newDispatcherHarness(t, members...)
 	k.offers, k.lineage = true, map[string][]uint64{}
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}}})
 	k.put(job)
@@ -24,13 +24,13 @@ func current(t *testing.T, version uint32, job orrery.Job, members ...string) *d
 }
 
 // accept answers an offer.
-func (k *desk) accept(name string, offer *orrerypb.OfferAttempts) {
+func (k *dispatcherHarness) accept(name string, offer *orrerypb.OfferAttempts) {
 	k.give(&orrerypb.OfferAccepted{Term: offer.GetTerm(), Session: offer.GetSession(), Member: name, SentNs: offer.GetSentNs()})
 	k.settle()
 }
 
 // answering lets time pass while some members answer their offers. All send heartbeats.
-func (k *desk) answering(d time.Duration, names ...string) {
+func (k *dispatcherHarness) answering(d time.Duration, names ...string) {
 	for range d / (50 * time.Millisecond) {
 		for _, name := range names {
 			if offers := heardBy[*orrerypb.OfferAttempts](k, name); len(offers) > 0 {
@@ -82,6 +82,27 @@ func TestAbsentMembersCostNoAttempt(t *testing.T) {
 	}
 }
 
+func TestWithdrawalsInSeveralEntriesLoseNoMember(t *testing.T) {
+	k := current(t, store.Version, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2", "m3")
+	id := k.trigger()
+	k.held, k.chance = true, func(what string) bool { return what == "dispatcher-batch-of-one" }
+	k.answering(1600*time.Millisecond, "m1", "m2")
+	withdrawals := k.waiting
+	k.waiting = nil
+	k.commit(withdrawals[0], FateApplied)
+	k.commit(withdrawals[1], FateApplied)
+	k.give(BackoffElapsed{Term: k.term, Execution: id, Slot: 0})
+	k.settle()
+	k.commit(withdrawals[2], FateApplied)
+	for k.settle(); len(k.waiting) > 0; k.settle() {
+		next := k.waiting[0]
+		k.waiting = k.waiting[1:]
+		k.commit(next, FateApplied)
+	}
+	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(id, 1, orrery.StateRunning, 1, "m2")
+}
+
 func TestAnAbsentMemberGetsWorkOnceItAnswers(t *testing.T) {
 	k := current(t, store.Version, orrery.Job{}, "m1")
 	id := k.trigger()
@@ -119,7 +140,7 @@ func TestNoOffersWhereTheyCannotHelp(t *testing.T) {
 	older := current(t, store.Version, orrery.Job{}, "m1")
 	older.offers = false
 	older.beat("m1")
-	for name, k := range map[string]*desk{"an older member": older, "an older state": current(t, 5, orrery.Job{}, "m1")} {
+	for name, k := range map[string]*dispatcherHarness{"an older member": older, "an older state": current(t, 5, orrery.Job{}, "m1")} {
 		if k.trigger(); len(heardBy[*orrerypb.OfferAttempts](k, "m1")) != 0 || len(k.runs("m1")) != 1 {
 			t.Errorf("with %s, m1 was sent %v", name, k.said)
 		}

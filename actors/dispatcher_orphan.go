@@ -9,8 +9,9 @@ import (
 )
 
 // Gossip gives the name of a failed member to the next machine that asks for it, while the old one may
-// only be frozen or cut off. That the new machine does not have an attempt then proves nothing. So each
-// member reports its lineage, the incarnations that ran on its machine, and only speaks for those.
+// only be frozen or cut off. If the new machine does not have an attempt, the old machine may still run
+// it. So each member reports its lineage, the incarnations that ran on its machine, and vouches only
+// for the attempts of those incarnations.
 //
 // Any other attempt is an orphan. It is treated as if its member were silent: it is lost when the last
 // lease of its machine has run out or, with on_lost: wait, when a person cancels it.
@@ -38,7 +39,7 @@ func (d *Dispatcher) checkOrphan(a *attempt, m *member) {
 	d.setOrphan(a, orphan)
 }
 
-// setOrphan records whether an attempt is an orphan. An orphan uses no slot of the machine that has the name.
+// setOrphan records whether an attempt is an orphan. An orphan uses no capacity of the machine that has the name.
 func (d *Dispatcher) setOrphan(a *attempt, orphan bool) {
 	if a.orphan = orphan; orphan {
 		d.setCost(a, 0)
@@ -47,8 +48,8 @@ func (d *Dispatcher) setOrphan(a *attempt, orphan bool) {
 	}
 }
 
-// driveOrphan declares an orphan lost once it has certainly ended.
-func (d *Dispatcher) driveOrphan(a *attempt) {
+// advanceOrphan declares an orphan lost once it has certainly ended.
+func (d *Dispatcher) advanceOrphan(a *attempt) {
 	switch {
 	case a.job.OnLost != orrery.OnLostWait:
 		if d.env.Boot() >= a.leaseEnd {
@@ -59,12 +60,12 @@ func (d *Dispatcher) driveOrphan(a *attempt) {
 	}
 }
 
-// recordOrphan brings the state's mark up to date, which status and the next leader read.
+// recordOrphan updates the attempt's orphan mark in the state. The cluster's status and the next leader read that mark.
 func (d *Dispatcher) recordOrphan(a *attempt) {
-	if a.orphan == a.marked || a.marking || !store.KnowsOrphans(d.version) || !d.clock.Known() {
+	if a.orphan == a.markedOrphan || a.markPending || !store.KnowsOrphans(d.version) || !d.clock.Known() {
 		return
 	}
-	a.marking = true
+	a.markPending = true
 	mark := &orrerypb.MarkOrphan{Attempt: a.ref(), Undo: !a.orphan}
 	d.propose(&orrerypb.Command{Body: &orrerypb.Command_MarkOrphan{MarkOrphan: mark}}, markProposed{a, a.orphan})
 }
@@ -76,7 +77,7 @@ type markProposed struct {
 
 // settle leaves a mark that was not applied to the next tick.
 func (m markProposed) settle(_ *Dispatcher, p Proposed) {
-	if m.attempt.marking = false; tookEffect(p) {
-		m.attempt.marked = m.orphan
+	if m.attempt.markPending = false; tookEffect(p) {
+		m.attempt.markedOrphan = m.orphan
 	}
 }

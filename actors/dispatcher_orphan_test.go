@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// runningOnM1 returns a desk whose only member runs an attempt.
-func runningOnM1(t *testing.T, version uint32, job orrery.Job) (*desk, orrery.ExecutionID, *orrerypb.RunAttempt) {
+// runningOnM1 returns a harness whose only member runs an attempt.
+func runningOnM1(t *testing.T, version uint32, job orrery.Job) (*dispatcherHarness, orrery.ExecutionID, *orrerypb.RunAttempt) {
 	k := current(t, version, job, "m1")
 	id := k.trigger()
 	k.answering(100*time.Millisecond, "m1")
@@ -20,19 +20,19 @@ func runningOnM1(t *testing.T, version uint32, job orrery.Job) (*desk, orrery.Ex
 }
 
 // comesAs starts the next agent of m1, on the machine with a lineage.
-func (k *desk) comesAs(lineage []uint64, held ...*orrerypb.HeldAttempt) {
+func (k *dispatcherHarness) comesAs(lineage []uint64, held ...*orrerypb.HeldAttempt) {
 	k.forget()
 	k.roster[0].Incarnation, k.lineage["m1"] = lineage[len(lineage)-1], lineage
 	k.give(MemberChanged{k.roster[0]})
 	k.open("m1", held...)
 }
 
-func (k *desk) disowns(run *orrerypb.RunAttempt, incarnation uint64) {
+func (k *dispatcherHarness) disowns(run *orrerypb.RunAttempt, incarnation uint64) {
 	k.give(&orrerypb.AttemptRefused{Term: k.term, Attempt: run.GetAttempt(), Member: "m1", Incarnation: incarnation, Reason: string(orrery.ReasonRestarted)})
 	k.settle()
 }
 
-func (k *desk) cancels(id orrery.ExecutionID, reason orrery.Reason) {
+func (k *dispatcherHarness) cancels(id orrery.ExecutionID, reason orrery.Reason) {
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: string(reason)}}})
 	k.settle()
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // pauseMember gives a member the role web, and pauses that role for a time from now.
-func (k *desk) pauseMember(name string, d time.Duration) {
+func (k *dispatcherHarness) pauseMember(name string, d time.Duration) {
 	k.give(MemberChanged{Member{Name: name, Incarnation: 1, Tags: map[string]string{"role": "web"}}})
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{
@@ -22,7 +22,7 @@ func (k *desk) pauseMember(name string, d time.Duration) {
 
 func TestAPausedMemberGetsNoWork(t *testing.T) {
 	for knob, want := range map[string]int{"": 0, KnobPlaceOnPausedMember: 1} {
-		k := working(t, orrery.Job{}, "m1", "m2")
+		k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
 		k.knobs[knob] = knob != ""
 		k.pauseMember("m1", time.Minute)
 		k.give(MemberChanged{Member{Name: "m2", Incarnation: 1, Tags: map[string]string{}}})
@@ -35,7 +35,7 @@ func TestAPausedMemberGetsNoWork(t *testing.T) {
 }
 
 func TestAMemberWithUnknownTagsMayBePaused(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1", "m2")
+	k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
 	k.pauseMember("m1", time.Minute)
 	if k.trigger(); len(k.runs("m2")) > 0 {
 		t.Error("it got work before its tags were known")
@@ -49,7 +49,7 @@ func TestAMemberWithUnknownTagsMayBePaused(t *testing.T) {
 }
 
 func TestARetryWaitsForAPausedMember(t *testing.T) {
-	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	k.pauseMember("m1", 5*time.Second)
 	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
@@ -61,7 +61,7 @@ func TestARetryWaitsForAPausedMember(t *testing.T) {
 }
 
 func TestAPlacementThatAPauseOvertakesIsRefused(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.held = true
 	id := k.trigger()
 	k.pauseMember("m1", time.Minute)
@@ -73,7 +73,7 @@ func TestAPlacementThatAPauseOvertakesIsRefused(t *testing.T) {
 }
 
 func TestBootJobsRunAfterThePauseOfTheirMember(t *testing.T) {
-	k := working(t, orrery.Job{Schedule: "@reboot"}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Schedule: "@reboot"}, "m1")
 	k.pauseMember("m1", 5*time.Second)
 	k.machine = map[string]string{"m1": "patched"}
 	k.open("m1")
@@ -86,7 +86,7 @@ func TestBootJobsRunAfterThePauseOfTheirMember(t *testing.T) {
 }
 
 func TestAPinnedRetryOutlastsThePauseOfItsMember(t *testing.T) {
-	k := working(t, orrery.Job{Targets: orrery.TargetsAll, Retry: orrery.Retry{Max: 1, Backoff: orrery.Backoff{Max: time.Second}}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll, Retry: orrery.Retry{Max: 1, Backoff: orrery.Backoff{Max: time.Second}}}, "m1")
 	id := k.trigger()
 	k.pauseMember("m1", time.Minute)
 	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
@@ -98,7 +98,7 @@ func TestAPinnedRetryOutlastsThePauseOfItsMember(t *testing.T) {
 }
 
 func TestMembersArePausedByTheStampOfAFire(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.wall = k.wall.Add(time.Millisecond) // the Dispatcher's time does not follow
 	k.pauseMember("m1", time.Minute)
 	if now, then := k.d.candidates(), k.d.candidatesSince(k.wall); now[0].Drains || !then[0].Drains {
@@ -107,7 +107,7 @@ func TestMembersArePausedByTheStampOfAFire(t *testing.T) {
 }
 
 func TestAnUnsentAttemptIsWithdrawnFromAPausedMember(t *testing.T) {
-	k := working(t, orrery.Job{Targets: orrery.TargetsAll}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll}, "m1")
 	k.trigger()
 	k.trigger()
 	waits, runs := k.trigger(), k.runs("m1") // it has two slots

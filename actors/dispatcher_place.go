@@ -38,10 +38,10 @@ type readySweep struct {
 	after         store.Turn                  // the last one visited
 	limit         int                         // of the current page
 	firstUnplaced store.Turn                  // the first one that could not be placed; 0: none
-	memberFull    bool                        // in this sweep, one was not placed because its members are full
+	memberFull    bool                        // in this sweep, an execution was not placed because its members are full
 	next          store.Turn                  // where to start the next sweep; 0: none is needed
 	firstWaiting  store.Turn                  // a lower bound of all that wait; 0: none waits
-	backlogged    bool                        // one waits for a full member, so new fires queue behind it
+	backlogged    bool                        // an execution waits for a full member, so new fires queue behind it
 	placed        map[orrery.ExecutionID]bool // an Assign is pending
 }
 
@@ -67,7 +67,7 @@ func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 	for _, m := range d.membersByName() {
 		if d.eligible(m) {
 			c := m.candidate()
-			c.Drains = d.paused(m, pauses)
+			c.Drains, c.Lags = d.paused(m, pauses), m.lags || d.behindPoorLink(m)
 			all = append(all, c)
 		}
 	}
@@ -110,10 +110,15 @@ func (d *Dispatcher) eligible(m *member) bool {
 	if d.env.Knob(KnobAssignWithoutSession) {
 		return m.known && m.roster.Status == MemberAlive
 	}
+	refuses := m.refused && d.env.Boot()-m.refusedAt < freshBeats*d.config.HeartbeatEvery
+	return d.inTouch(m) && !m.offers.absent && !refuses && m.known && m.roster.Status != MemberLeft && m.roster.Incarnation == m.incarnation
+}
+
+// inTouch reports whether a member's session has recently worked in both directions.
+func (d *Dispatcher) inTouch(m *member) bool {
 	now, recent := d.env.Boot(), freshBeats*d.config.HeartbeatEvery
-	heard, refuses := now-m.heardAt < recent, m.refused && now-m.refusedAt < recent
 	hears := now-m.grantSeenAt < recent+d.config.HeartbeatEvery // a grant is confirmed by the next heartbeat
-	return m.confirmed && heard && hears && !m.offers.absent && !refuses && m.known && m.roster.Status != MemberLeft && m.roster.Incarnation == m.incarnation
+	return m.confirmed && now-m.heardAt < recent && hears
 }
 
 // reservation is the capacity that a pending proposal reserves on a member.
@@ -158,14 +163,23 @@ func placesOf(reservations []reservation) []*orrerypb.Place {
 	return places
 }
 
-// settleReservations frees the reservations of a proposal. Once it is applied, the attempts themselves count.
-// If it may still be applied, they stay until the next tick, so that no slot is given out twice.
-func (d *Dispatcher) settleReservations(fate Fate, places []reservation) {
-	if fate == FateUnknown {
-		d.inDoubt = append(d.inDoubt, places...)
-	} else {
+// settleReservations frees the reservations of a proposal with a stamp. Once it is applied, the attempts themselves count.
+// If it may still be applied, they stay until it is, or until the next tick, so that no capacity is given out twice.
+func (d *Dispatcher) settleReservations(fate Fate, stamp int64, places []reservation) {
+	if fate != FateUnknown {
 		d.release(places)
+		return
 	}
+	if d.inDoubt == nil {
+		d.inDoubt = map[int64][]reservation{}
+	}
+	d.inDoubt[stamp] = append(d.inDoubt[stamp], places...)
+}
+
+// endDoubt frees the reservations that are in doubt under a stamp.
+func (d *Dispatcher) endDoubt(stamp int64) {
+	d.release(d.inDoubt[stamp])
+	delete(d.inDoubt, stamp)
 }
 
 func (d *Dispatcher) release(places []reservation) {
@@ -183,6 +197,7 @@ func (d *Dispatcher) fireDue(m FireDue) {
 		fireProposed{ref: m.Ref}.settle(d, Proposed{Fate: FateRefused})
 		return
 	}
+	d.tellHolds(later(m.At, d.clock.now()))
 	candidates := d.candidatesSince(m.At)
 	if d.phase != dispatcherPlacing {
 		d.env.Emit(ProbeFireHeldBack)
@@ -202,16 +217,17 @@ func (d *Dispatcher) fireDue(m FireDue) {
 		command.Items = append(command.Items, item)
 	}
 	d.proposeFinish(true)
-	d.submit(Propose{Command: &orrerypb.Command{AtNs: wire.Nanos(m.At), Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: command}}}, fireProposed{m.Ref, places})
+	d.submit(Propose{Command: &orrerypb.Command{AtNs: wire.Nanos(m.At), Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: command}}}, fireProposed{m.Ref, wire.Nanos(m.At), places})
 }
 
 type fireProposed struct {
 	ref    uint64 // of the Scheduler's FireDue
+	stamp  int64
 	places []reservation
 }
 
 func (f fireProposed) settle(d *Dispatcher, p Proposed) {
-	d.settleReservations(p.Fate, f.places)
+	d.settleReservations(p.Fate, f.stamp, f.places)
 	d.env.Send(Address{Actor: SchedulerName}, Proposed{Ref: f.ref, Fate: p.Fate, Answer: p.Answer})
 }
 
@@ -244,7 +260,10 @@ func (d *Dispatcher) readReady() {
 
 func (d *Dispatcher) readyRead(m ReadyRead) {
 	r := &d.ready
-	r.ref = 0
+	if r.ref = 0; r.limit == firstPage && r.next != 0 && r.next < r.from { // or this page would overtake those
+		d.sweep(r.next)
+		return
+	}
 	candidates := d.candidates()
 	round := d.newRound(candidates)
 	for _, je := range m.Executions {
@@ -294,13 +313,16 @@ func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candi
 		return false
 	}
 	d.ready.placed[orrery.ExecutionID(x.GetId())] = true
-	d.assigns = append(d.assigns, assignment{turn: turnOf(x), item: firstAttempts(x.GetId(), places), places: places})
+	d.assigns = append(d.assigns, assignment{item: d.firstAttempts(x.GetId(), x.GetJobVersion(), places), places: places})
 	return true
 }
 
-// firstAttempts returns the item that starts an execution on its members.
-func firstAttempts(execution uint64, places []reservation) *orrerypb.AssignItem {
+// firstAttempts returns the item that starts an execution on the members that were chosen for a version of its job.
+func (d *Dispatcher) firstAttempts(execution, version uint64, places []reservation) *orrerypb.AssignItem {
 	item := &orrerypb.AssignItem{Execution: execution}
+	if store.KnowsHolds(d.version) {
+		item.JobVersion = version
+	}
 	for i, p := range places {
 		item.Slots = append(item.Slots, &orrerypb.SlotAssignment{Slot: uint32(i), N: 1, Place: p.place})
 	}
@@ -309,7 +331,6 @@ func firstAttempts(execution uint64, places []reservation) *orrerypb.AssignItem 
 
 // assignment is an item to propose, with its reservations.
 type assignment struct {
-	turn   store.Turn // if the execution waited for its first members
 	item   *orrerypb.AssignItem
 	places []reservation
 	grant  *grant // instead of places, if the execution uses resources
@@ -324,11 +345,15 @@ func (d *Dispatcher) proposeAssigns() {
 		for _, a := range batch {
 			command.Items = append(command.Items, a.item)
 		}
-		d.propose(&orrerypb.Command{Body: &orrerypb.Command_Assign{Assign: command}}, assignsProposed{batch})
+		stamped := d.stamp(&orrerypb.Command{Body: &orrerypb.Command_Assign{Assign: command}})
+		d.submit(Propose{Command: stamped}, assignsProposed{stamped.GetAtNs(), batch})
 	}
 }
 
-type assignsProposed struct{ batch []assignment }
+type assignsProposed struct {
+	stamp int64
+	batch []assignment
+}
 
 // settle frees the reservations. Items that were not applied are placed again at the next tick at
 // the earliest, which avoids a tight loop while the log refuses proposals.
@@ -339,21 +364,24 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 	} else {
 		d.capacityFreed = true // the choice may have included members whose attempts have ended since
 	}
+	stamp := a.stamp
 	for _, a := range a.batch {
-		d.settleReservations(p.Fate, a.places)
+		d.settleReservations(p.Fate, stamp, a.places)
 		id := orrery.ExecutionID(a.item.GetExecution())
 		for _, s := range a.item.GetSlots() {
 			d.retryProposed(id, int(s.GetSlot()), int(s.GetN())-1, again || s.GetPlace() == nil)
 		}
 		if a.grant != nil {
-			if a.grant.settled = true; !again {
-				d.wanted[id] = true
+			if a.grant.settled = true; !again || p.Answer.GetStale() {
+				d.toRead[id] = true
 			}
 		}
 		if d.ready.placed[id] {
 			delete(d.ready.placed, id)
-			if again {
-				d.ready.firstWaiting = earlier(d.ready.firstWaiting, a.turn)
+			if p.Answer.GetStale() { // an edit came in between, and the sweep after it has passed over the execution
+				d.sweep(1)
+			} else if again {
+				d.ready.firstWaiting = 1 // an edit may have given it an earlier turn
 			}
 		}
 	}
@@ -368,8 +396,8 @@ func (d *Dispatcher) placeWaiting() {
 	round := d.newRound(candidates)
 	if hasCapacity(candidates) {
 		d.placeRetries(candidates, round, retryBatch)
-		if d.ready.firstWaiting != 0 && d.ready.ref == 0 {
-			d.sweep(d.ready.firstWaiting)
+		if r := &d.ready; r.firstWaiting != 0 && (r.ref == 0 || r.firstWaiting < r.from || r.firstUnplaced != 0) {
+			d.sweep(r.firstWaiting) // unless the current sweep has yet to come to all that wait
 		}
 	}
 	if d.ready.ref == 0 { // otherwise the sweep serves the lines, in turn with the others
@@ -401,94 +429,4 @@ func earlier(a, b store.Turn) store.Turn {
 		return b
 	}
 	return a
-}
-
-// unplaced holds the executions that may start but have no member, with the time of their next
-// check, by Boot. One that finds no member for misfire_after is reported to the state, which decides
-// whether it keeps waiting. A new leader counts from when it starts placing.
-type unplaced struct {
-	checkAt map[orrery.ExecutionID]time.Duration
-	ref     uint64 // of the pending query for those that predate this leadership
-}
-
-// misfireAfter returns how long an execution waits for a member before it is reported.
-func (d *Dispatcher) misfireAfter() time.Duration {
-	if d.env.Knob(KnobMissAtOnce) {
-		return 0
-	}
-	return d.config.MisfireAfter
-}
-
-// readUnplaced reads, page by page, the executions that wait when this leader starts placing.
-func (d *Dispatcher) readUnplaced(after store.Turn) {
-	d.unplaced.ref = d.query(func(ref uint64) any {
-		return ReadReady{ReplyTo: DispatcherName, Ref: ref, After: after.Execution(), Rank: after.Rank(), Limit: pageSize}
-	})
-}
-
-func (d *Dispatcher) unplacedPage(m ReadyRead) {
-	d.unplaced.ref = 0
-	for _, je := range m.Executions {
-		d.awaitMember(orrery.ExecutionID(je.Execution.GetId()))
-	}
-	if len(m.Executions) == pageSize {
-		d.readUnplaced(turnOf(m.Executions[pageSize-1].Execution))
-	}
-}
-
-// awaitMember starts the timeout of a waiting execution.
-func (d *Dispatcher) awaitMember(id orrery.ExecutionID) {
-	d.unplaced.checkAt[id] = d.env.Boot() + d.misfireAfter()
-}
-
-// checkUnplaced reads the executions whose timeout has passed. Reports are repeated until
-// applied, and start once the state's version supports them.
-func (d *Dispatcher) checkUnplaced() {
-	if d.phase != dispatcherPlacing || !store.KnowsUnplaced(d.version) || d.env.Knob(KnobWaitForEver) {
-		return
-	}
-	now := d.env.Boot()
-	for id, at := range d.unplaced.checkAt {
-		if at <= now {
-			if d.awaitMember(id); d.markOverdue(id) {
-				d.wanted[id] = true
-			}
-		}
-	}
-}
-
-// unplacedRead reports an execution that found no member, or waited longer than the job allows
-// for a missed due time.
-func (d *Dispatcher) unplacedRead(id orrery.ExecutionID, je store.JobExecution) {
-	x := je.Execution
-	if _, waits := d.unplaced.checkAt[id]; !waits || d.ready.placed[id] || !d.takeOverdue(id) {
-		return
-	}
-	if !x.GetReady() {
-		delete(d.unplaced.checkAt, id)
-		return
-	}
-	if x.GetReason() == string(orrery.ReasonUnplaced) {
-		left, ends := d.mayWait(je)
-		switch {
-		case !ends:
-			delete(d.unplaced.checkAt, id)
-			return
-		case left >= 0:
-			d.unplaced.checkAt[id] = d.env.Boot() + left + time.Millisecond
-			return
-		}
-	}
-	d.env.Emit(ProbeUnplaced)
-	d.assigns = append(d.assigns, assignment{item: &orrerypb.AssignItem{Execution: uint64(id)}})
-}
-
-// mayWait returns how much longer a missed due time may wait for a member; ends is false if
-// there is no limit.
-func (d *Dispatcher) mayWait(je store.JobExecution) (left time.Duration, ends bool) {
-	if orrery.CauseKind(je.Execution.GetCause()) != orrery.CauseCatchUp {
-		return 0, false
-	}
-	p := je.Definition.Job.UnplacedPolicy(d.config)
-	return wire.Time(je.Execution.GetDueNs()).Add(p.Window).Sub(d.clock.now()), true
 }

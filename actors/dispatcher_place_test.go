@@ -11,7 +11,7 @@ import (
 )
 
 func TestSlotsBoundAMembersAttempts(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	var ids []orrery.ExecutionID
 	for range 5 {
 		ids = append(ids, k.trigger())
@@ -28,7 +28,7 @@ func TestSlotsBoundAMembersAttempts(t *testing.T) {
 }
 
 func TestAnHTTPCallTakesAPartOfASlot(t *testing.T) {
-	k := working(t, orrery.Job{Executor: orrery.ExecutorHTTP}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Executor: orrery.ExecutorHTTP}, "m1")
 	for range 2*processCost + 3 {
 		k.trigger()
 	}
@@ -46,7 +46,7 @@ func TestAnHTTPCallTakesAPartOfASlot(t *testing.T) {
 }
 
 func TestAnExecutionWaitsForAMemberThatMatches(t *testing.T) {
-	k := working(t, orrery.Job{Tags: map[string]string{"role": "web"}}, "m1", "m2")
+	k := harnessWithSessions(t, orrery.Job{Tags: map[string]string{"role": "web"}}, "m1", "m2")
 	id := k.trigger()
 	k.passing(2*time.Second, "m1", "m2")
 	if slots := k.execution(id).GetSlots(); len(slots) != 0 {
@@ -58,7 +58,7 @@ func TestAnExecutionWaitsForAMemberThatMatches(t *testing.T) {
 }
 
 func TestAFireDoesNotOvertakeWaitingExecutions(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	for range 3 {
 		k.trigger()
 	}
@@ -77,7 +77,7 @@ func TestAFireDoesNotOvertakeWaitingExecutions(t *testing.T) {
 }
 
 func TestFreedCapacityGoesToTheOldestExecution(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	for range 2 {
 		k.trigger()
 	}
@@ -94,7 +94,7 @@ func TestFreedCapacityGoesToTheOldestExecution(t *testing.T) {
 }
 
 func TestARefusedAssignIsRepeatedAtTheNextTick(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.fate = FateRefused
 	id := k.trigger() // settles, or this would never return
 	k.fate = FateApplied
@@ -103,7 +103,7 @@ func TestARefusedAssignIsRepeatedAtTheNextTick(t *testing.T) {
 }
 
 func TestOneAssignIsPendingPerExecution(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.held = true
 	k.trigger()
 	k.trigger()
@@ -114,7 +114,7 @@ func TestOneAssignIsPendingPerExecution(t *testing.T) {
 }
 
 // elapsed ends an execution's back-off.
-func (k *desk) elapsed(id orrery.ExecutionID, slot, n int) {
+func (k *dispatcherHarness) elapsed(id orrery.ExecutionID, slot, n int) {
 	k.give(BackoffElapsed{Term: k.term, Execution: id, Slot: slot, N: n})
 	k.settle()
 }
@@ -143,7 +143,7 @@ func TestWhereTheNextAttemptRuns(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newDesk(t, "m1", "m2", "m3")
+			k := newDispatcherHarness(t, "m1", "m2", "m3")
 			for i := range k.roster {
 				k.roster[i].Tags = map[string]string{"a": "b"}
 			}
@@ -180,7 +180,7 @@ func TestWhereTheNextAttemptRuns(t *testing.T) {
 
 func TestANewLeaderWaitsBrieflyForADifferentMember(t *testing.T) {
 	for _, arrives := range []bool{true, false} {
-		k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1")
+		k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1")
 		id := k.trigger()
 		k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
 		k.roster = append(k.roster, Member{Name: "m2", Incarnation: 1})
@@ -200,7 +200,7 @@ func TestANewLeaderWaitsBrieflyForADifferentMember(t *testing.T) {
 }
 
 func TestARetryOnTheSameMemberDoesNotWaitForOneThatFailed(t *testing.T) {
-	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetrySame}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetrySame}}, "m1")
 	id := k.trigger()
 	k.roster = append(k.roster, Member{Name: "m2", Incarnation: 1})
 	k.give(MemberChanged{k.roster[1]})
@@ -214,7 +214,7 @@ func TestARetryOnTheSameMemberDoesNotWaitForOneThatFailed(t *testing.T) {
 }
 
 func TestARetryWaitsForCapacityAndIsPlacedOnce(t *testing.T) {
-	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit, ExitCode: 1})
 	k.forget()
@@ -232,7 +232,7 @@ func TestARetryWaitsForCapacityAndIsPlacedOnce(t *testing.T) {
 }
 
 func TestACancelledRetryIsForgotten(t *testing.T) {
-	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}, Tags: map[string]string{"role": "web"}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}, Tags: map[string]string{"role": "web"}}, "m1")
 	k.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Tags: map[string]string{"role": "web"}}})
 	id := k.trigger()
 	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit, ExitCode: 1})
@@ -245,7 +245,7 @@ func TestACancelledRetryIsForgotten(t *testing.T) {
 }
 
 func TestPartsForBusyMembersWaitThere(t *testing.T) {
-	k := working(t, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2")
+	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2")
 	for range 3 {
 		k.trigger()
 	}
@@ -261,16 +261,16 @@ func TestPartsForBusyMembersWaitThere(t *testing.T) {
 	}
 }
 
-// deserted is a desk whose only member does not match the job.
-func deserted(t *testing.T, job orrery.Job) *desk {
+// harnessWithoutMatch is a harness whose only member does not match the job.
+func harnessWithoutMatch(t *testing.T, job orrery.Job) *dispatcherHarness {
 	job.Tags = map[string]string{"role": "web"}
-	k := working(t, job, "m1")
+	k := harnessWithSessions(t, job, "m1")
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 3}}})
 	return k
 }
 
 // due has a due time of the job come now.
-func (k *desk) due() orrery.ExecutionID {
+func (k *dispatcherHarness) due() orrery.ExecutionID {
 	k.t.Helper()
 	def, state := k.state.InForce("job")
 	now := wire.Nanos(k.wall)
@@ -285,7 +285,7 @@ func (k *desk) due() orrery.ExecutionID {
 	return orrery.ExecutionID(k.state.Meta().GetLastExecution())
 }
 
-func (k *desk) wantUnplaced(id orrery.ExecutionID, cause orrery.CauseKind, reported bool) {
+func (k *dispatcherHarness) wantUnplaced(id orrery.ExecutionID, cause orrery.CauseKind, reported bool) {
 	k.t.Helper()
 	x := k.execution(id)
 	if got := x.GetReason() == string(orrery.ReasonUnplaced); got != reported || orrery.CauseKind(x.GetCause()) != cause {
@@ -294,7 +294,7 @@ func (k *desk) wantUnplaced(id orrery.ExecutionID, cause orrery.CauseKind, repor
 }
 
 func TestUnplacedExecutionsAreReported(t *testing.T) {
-	k := deserted(t, orrery.Job{})
+	k := harnessWithoutMatch(t, orrery.Job{})
 	id := k.trigger()
 	k.passing(9*time.Second, "m1")
 	k.wantUnplaced(id, orrery.CauseManual, false)
@@ -311,7 +311,7 @@ func TestUnplacedExecutionsAreReported(t *testing.T) {
 }
 
 func TestExecutionsPlacedInTimeAreNotReported(t *testing.T) {
-	k := deserted(t, orrery.Job{})
+	k := harnessWithoutMatch(t, orrery.Job{})
 	id := k.trigger()
 	k.passing(5*time.Second, "m1")
 	k.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Tags: map[string]string{"role": "web"}}})
@@ -322,7 +322,7 @@ func TestExecutionsPlacedInTimeAreNotReported(t *testing.T) {
 }
 
 func TestANewLeaderRestartsTheUnplacedTimeout(t *testing.T) {
-	k := deserted(t, orrery.Job{})
+	k := harnessWithoutMatch(t, orrery.Job{})
 	id := k.trigger()
 	k.passing(9*time.Second, "m1")
 	k.depose()
@@ -334,7 +334,7 @@ func TestANewLeaderRestartsTheUnplacedTimeout(t *testing.T) {
 }
 
 func TestAFailedUnplacedReportIsRepeated(t *testing.T) {
-	k := deserted(t, orrery.Job{})
+	k := harnessWithoutMatch(t, orrery.Job{})
 	id := k.trigger()
 	k.fate = FateRefused
 	k.passing(15*time.Second, "m1")
@@ -345,7 +345,7 @@ func TestAFailedUnplacedReportIsRepeated(t *testing.T) {
 }
 
 func TestAMissedDueTimeWaitsForAMemberForItsWindow(t *testing.T) {
-	k := deserted(t, orrery.Job{Schedule: "@every 1h", MisfireWindow: time.Minute})
+	k := harnessWithoutMatch(t, orrery.Job{Schedule: "@every 1h", MisfireWindow: time.Minute})
 	def, _ := k.state.InForce("job")
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: def.Record.GetJob(), Base: def.Base(), NextNs: wire.Nanos(k.wall) + 1,
@@ -361,7 +361,7 @@ func TestAMissedDueTimeWaitsForAMemberForItsWindow(t *testing.T) {
 }
 
 func TestUnplacedReportsWaitForTheVersion(t *testing.T) {
-	k := working(t, orrery.Job{Tags: map[string]string{"role": "web"}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Tags: map[string]string{"role": "web"}}, "m1")
 	id := k.trigger()
 	k.forget()
 	k.passing(30*time.Second, "m1")

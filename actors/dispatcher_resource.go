@@ -14,28 +14,30 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Executions that use resources wait in lines, one for all that ask for the same. Only the head of a
-// line can be next, so a round costs as much as there are lines, however long they are.
+// Executions that use resources wait in lines: one line for all executions that ask for the same
+// members and amounts. Only the head of a line can be next, so the cost of a round depends on the
+// number of lines, not on their length.
 //
-// A round serves them in turn, between the other executions. A run gets members and resources at once,
-// or nothing, so there is no deadlock. If it lacks one thing, be it a resource of the cluster or room
-// on members, that counts as used for all behind it. One that lacks several may be overtaken for
-// overtakenFor; then all that it needs is kept, for one such run at a time.
+// A round serves the heads by turn, interleaved with the executions that use no resources. A run gets
+// its members and its resources together, or nothing, so there is no deadlock. If a run lacks one
+// thing, either a resource of the cluster or capacity on members, the round keeps that thing for it:
+// later runs see it as used. A run that lacks several things may be overtaken for overtakenFor. After
+// that, everything that it needs is kept for it, for one such run at a time.
 //
-// Nothing is counted from round to round: what is in use follows from the attempts.
+// No counts carry over between rounds: each round computes the amounts in use from the attempts.
 
-// overtakenFor is long enough that keeping several things idle for one run is rare.
-const overtakenFor = time.Hour
+// overtakenFor lets short runs use what would otherwise stand idle, and still keeps the order that users see.
+const overtakenFor = time.Minute
 
 // lines holds the executions that wait for resources, and those that are about to get them.
 type lines struct {
-	byShape map[string]*line
-	waiting map[orrery.ExecutionID]inLine
-	grants  map[orrery.ExecutionID][]*grant
-	elder   orrery.ExecutionID // that was overtaken long enough; 0: none
-	unread  bool               // some predate this leadership and have not been read
-	reading bool               // they are being read, or have been
-	leaked  []map[string]int64 // only for KnobHoldInBackoff
+	byShape  map[string]*line
+	waiting  map[orrery.ExecutionID]inLine
+	grants   map[orrery.ExecutionID][]*grant
+	starved  orrery.ExecutionID // the run that was overtaken for overtakenFor, and for which everything is kept; 0: none
+	mustRead bool               // some waiting executions predate this leadership, and have not been read
+	reading  bool               // those executions are being read, or have been
+	leaked   []map[string]int64 // only for KnobHoldInBackoff
 }
 
 // line is the executions that ask for the same members and amounts.
@@ -48,8 +50,9 @@ type line struct {
 }
 
 type waiter struct {
-	turn  store.Turn
-	since time.Time
+	turn    store.Turn
+	since   time.Time
+	version uint64 // of its job
 }
 
 type inLine struct {
@@ -67,7 +70,7 @@ type grant struct {
 }
 
 func waiterOf(x *orrerypb.ExecutionRecord) waiter {
-	return waiter{turnOf(x), wire.Time(max(x.GetCreatedNs(), x.GetReleasedNs()))}
+	return waiter{turnOf(x), wire.Time(max(x.GetCreatedNs(), x.GetReleasedNs())), x.GetJobVersion()}
 }
 
 func (l *line) find(turn store.Turn) int {
@@ -131,19 +134,19 @@ func (d *Dispatcher) leaveLine(id orrery.ExecutionID) {
 	if len(at.line.waiters) == 0 {
 		delete(d.lines.byShape, at.line.shape)
 	}
-	d.capacityFreed = true // what was kept for it
+	d.capacityFreed = true // whatever was kept for it is free
 }
 
 // checkLines starts a round, and reads the executions whose Assign was not applied.
 func (d *Dispatcher) checkLines() {
 	for id := range d.lines.grants {
-		d.wanted[id] = true
+		d.toRead[id] = true
 	}
-	d.capacityFreed = d.capacityFreed || len(d.lines.waiting) > 0
+	d.capacityFreed = d.capacityFreed || len(d.lines.waiting) > 0 || len(d.retries) > 0
 }
 
-// markOverdue notes that an execution's wait for members has timed out, unless it has been waiting for the
-// cluster's resources instead. It reports whether it has.
+// markOverdue notes that an execution's wait for members has timed out, and reports true. It reports false
+// if the execution has been waiting for the cluster's resources instead.
 func (d *Dispatcher) markOverdue(id orrery.ExecutionID) bool {
 	at, waits := d.lines.waiting[id]
 	if waits {
@@ -153,8 +156,8 @@ func (d *Dispatcher) markOverdue(id orrery.ExecutionID) bool {
 	return !waits || at.overdue
 }
 
-// takeOverdue reports whether an execution was read because its wait has timed out. Those that use
-// resources are read for other reasons too.
+// takeOverdue reports whether an execution was read because its wait has timed out. Executions that
+// use resources are read for other reasons too.
 func (d *Dispatcher) takeOverdue(id orrery.ExecutionID) bool {
 	at, waits := d.lines.waiting[id]
 	if waits {
@@ -163,7 +166,8 @@ func (d *Dispatcher) takeOverdue(id orrery.ExecutionID) bool {
 	return d.lines.grants[id] == nil && (!waits || at.overdue)
 }
 
-// placement returns where a job runs, with what it uses of each member. Slots are in units of cost.
+// placement returns where a job runs, with what it uses of each member. The resource slots is
+// converted to units of cost.
 func (d *Dispatcher) placement(job *orrery.Job) orrery.Placement {
 	p := d.catalog.Placement(job, d.config)
 	if len(job.Uses) > 0 {
@@ -182,9 +186,10 @@ func costOfJob(job *orrery.Job) int {
 	return cmp.Or(int(min(job.Uses[orrery.ResourceSlots], math.MaxInt32/processCost))*processCost, costOf(job.Executor))
 }
 
-// exceeds reports whether a member would have too little of something if it were sent an attempt now. That
-// only happens after an Assign was applied that had been given up, or behind jobs that run on all members.
-func (d *Dispatcher) exceeds(m *member, a *attempt) bool {
+// wouldOverload reports whether a member would have too little of something if it were sent an attempt now. That
+// only happens if an Assign was applied after the Dispatcher had given it up, or because of jobs that run
+// on all members.
+func (d *Dispatcher) wouldOverload(m *member, a *attempt) bool {
 	if len(a.job.Uses) == 0 || d.env.Knob(KnobIgnoreMemberResources) {
 		return false
 	}
@@ -206,15 +211,15 @@ func addTo(sum, amounts map[string]int64) {
 
 // A round hands out what is free at one moment. nil is a round in which nobody waits.
 type round struct {
-	d          *Dispatcher
-	candidates []orrery.Candidate // shared with the caller; what is kept counts as running
-	used       map[string]int64   // in the whole cluster
-	holding    map[orrery.ExecutionID]bool
-	kept       map[string]bool // members
-	heads      []head          // by turn
+	d           *Dispatcher
+	candidates  []orrery.Candidate // shared with the caller; what is kept counts as running
+	used        map[string]int64   // in the whole cluster
+	holding     map[orrery.ExecutionID]bool
+	keptMembers map[string]bool // members
+	heads       []head          // by turn
 }
 
-// head is the next of a line, or a retry, which is a line of its own.
+// head is the first execution of a line. A retry is the head of a line of its own.
 type head struct {
 	waiter
 	line  *line
@@ -228,7 +233,7 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 		heads = append(heads, head{waiter: l.waiters[0], line: l})
 	}
 	for _, r := range d.retries {
-		if r.read != nil && !r.placed && len(r.read.Definition.Job.Uses) > 0 {
+		if d.placeable(r) && len(r.read.Definition.Job.Uses) > 0 {
 			heads = append(heads, head{waiterOf(r.read.Execution), &line{def: r.read.Definition}, r})
 		}
 	}
@@ -236,10 +241,10 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 		return nil
 	}
 	slices.SortStableFunc(heads, compareHeads)
-	if !slices.ContainsFunc(heads, func(h head) bool { return h.turn.Execution() == d.lines.elder }) {
-		d.lines.elder = 0
+	if !slices.ContainsFunc(heads, func(h head) bool { return h.turn.Execution() == d.lines.starved }) {
+		d.lines.starved = 0
 	}
-	r := &round{d: d, candidates: candidates, used: map[string]int64{}, holding: map[orrery.ExecutionID]bool{}, kept: map[string]bool{}, heads: heads}
+	r := &round{d: d, candidates: candidates, used: map[string]int64{}, holding: map[orrery.ExecutionID]bool{}, keptMembers: map[string]bool{}, heads: heads}
 	r.countUsed()
 	return r
 }
@@ -286,7 +291,7 @@ func (r *round) hold(id orrery.ExecutionID, uses map[string]int64) {
 // lastTurn is after all others.
 const lastTurn = store.Turn(math.MaxUint64)
 
-// serve serves all that come before a turn.
+// serve serves all heads whose turn is earlier than before.
 func (r *round) serve(before store.Turn) {
 	for r != nil && len(r.heads) > 0 && r.heads[0].turn < before {
 		h := r.heads[0]
@@ -304,22 +309,23 @@ func (r *round) serve(before store.Turn) {
 	}
 }
 
-// offer places a run, or keeps for it what it lacks. It reports whether the next in its line has a chance.
+// offer places a run, or keeps for it what it lacks. It reports whether the next run in its line may still
+// get something in this round.
 func (r *round) offer(h head) bool {
 	d, id, uses := r.d, h.turn.Execution(), h.line.def.Job.Uses
 	lacks, ofCluster, possible := r.lacks(id, uses)
-	if len(lacks) > 0 {
+	if len(lacks) > 0 && r.hasMember(h) {
 		h.line.lackedAt = d.env.Boot()
 	}
-	elder := d.lines.elder == id
-	old := elder || d.lines.elder == 0 && d.clock.now().Sub(h.since) >= overtakenFor
+	starved := d.lines.starved == id
+	overdue := starved || d.lines.starved == 0 && d.clock.now().Sub(h.since) >= overtakenFor
 	var members []string
 	fits := false
-	if possible && (old || len(lacks) == 0 || len(lacks) == 1 && r.someFree(lacks[0])) { // otherwise there is nothing to keep
+	if possible && (overdue || len(lacks) == 0 || len(lacks) == 1 && r.someFree(lacks[0])) { // otherwise there is nothing to keep
 		members, fits = r.choose(h)
 	}
-	if elder {
-		d.lines.elder = 0
+	if starved {
+		d.lines.starved = 0
 	}
 	switch {
 	case members == nil:
@@ -327,25 +333,26 @@ func (r *round) offer(h head) bool {
 		r.place(h, members)
 		return true
 	case d.env.Knob(KnobOvertakeInLine):
-	case elder || old && (len(lacks) > 1 || len(lacks) == 1 && !fits):
+	case starved || overdue && (len(lacks) > 1 || len(lacks) == 1 && !fits):
 		d.env.Emit(ProbeKeptSeveral)
-		d.lines.elder = id
+		d.lines.starved = id
 		r.hold(id, uses)
 		r.take(h, members)
 	case fits && len(lacks) == 1:
 		d.env.Emit(ProbeKeptResource)
 		r.used[lacks[0]] += uses[lacks[0]]
-	case len(lacks) == 0 && !r.kept[members[0]]:
+	case len(lacks) == 0 && !r.keptMembers[members[0]]:
 		d.env.Emit(ProbeKeptMember)
-		r.kept[members[0]] = true
+		r.keptMembers[members[0]] = true
 		r.take(h, members)
-		return !ofCluster // the next may keep another member, unless only one could start anyway
+		return !ofCluster // the next run may keep another member, unless the cluster's resources would let only one start
 	}
 	return false
 }
 
-// lacks returns the cluster's resources of which too little is free for a run, whether it uses any,
-// and whether their capacities could ever suffice.
+// lacks returns the cluster's resources of which too little is free for a run. ofCluster reports
+// whether the run uses any of the cluster's resources, and possible whether their capacities could
+// ever suffice.
 func (r *round) lacks(id orrery.ExecutionID, uses map[string]int64) (names []string, ofCluster, possible bool) {
 	possible = true
 	for name, n := range uses {
@@ -357,13 +364,19 @@ func (r *round) lacks(id orrery.ExecutionID, uses map[string]int64) (names []str
 	return names, ofCluster, possible
 }
 
+// hasMember reports whether some member could run a run if it had room. Otherwise that is what the run waits for.
+func (r *round) hasMember(h head) bool {
+	return slices.ContainsFunc(r.candidates, r.d.placement(&h.line.def.Job).Suits)
+}
+
 func (r *round) someFree(name string) bool {
 	capacity, _ := r.d.catalog.Capacity(name)
 	return r.used[name] < capacity
 }
 
-// choose returns the members with room for a run or, if there are too few, those that lack least, so that
-// the choice stays while they empty. It returns nil if no member could ever run it.
+// choose returns the members that have room for a run. If there are too few, it returns the members that
+// lack least, so that the choice stays the same while they drain. It returns nil if no member could ever
+// run it.
 func (r *round) choose(h head) (members []string, fits bool) {
 	const short = math.MaxInt32 // more than any load
 	p := r.d.placement(&h.line.def.Job)
@@ -413,9 +426,10 @@ func (r *round) place(h head, members []string) {
 	g := &grant{def: h.line.def, places: d.reserve(slices.Clone(r.candidates), members, costOfJob(job))}
 	r.hold(id, job.Uses)
 	r.take(h, members)
-	item := firstAttempts(uint64(id), g.places)
+	item := d.firstAttempts(uint64(id), h.version, g.places)
 	if h.retry != nil {
-		h.retry.placed, item.Slots[0].Slot, item.Slots[0].N = true, uint32(h.retry.slot), uint32(h.retry.n+1)
+		h.retry.placed, h.retry.member = true, members[0]
+		item.Slots[0].Slot, item.Slots[0].N = uint32(h.retry.slot), uint32(h.retry.n+1)
 	}
 	d.leaveLine(id)
 	d.lines.grants[id] = append(d.lines.grants[id], g)

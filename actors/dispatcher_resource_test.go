@@ -17,9 +17,9 @@ import (
 
 type amounts = map[string]int64
 
-// yard is a desk with the cluster's resources. Each member has two slots; m1 also has a gpu.
-func yard(t testing.TB, capacities amounts, members ...string) *desk {
-	k := newDesk(t, members...)
+// resourceHarness is a harness with the cluster's resources. Each member has two slots; m1 also has a gpu.
+func resourceHarness(t testing.TB, capacities amounts, members ...string) *dispatcherHarness {
+	k := newDispatcherHarness(t, members...)
 	t.Cleanup(func() {
 		if err := k.state.CheckInvariants(); err != nil {
 			t.Error(err)
@@ -38,20 +38,21 @@ func yard(t testing.TB, capacities amounts, members ...string) *desk {
 	return k
 }
 
-func (k *desk) setCapacity(name string, n int64) {
+func (k *dispatcherHarness) setCapacity(name string, n int64) {
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{Named: wire.FromResource(orrery.Resource{Name: name, Capacity: n})}}})
 	k.give(CatalogChanged{k.state.Catalog()})
 	k.settle()
 }
 
-// use runs a version of the job that uses these amounts.
-func (k *desk) use(uses amounts) orrery.ExecutionID {
-	k.put(orrery.Job{Uses: uses})
-	return k.trigger()
+// use runs a new job that uses these amounts.
+func (k *dispatcherHarness) use(uses amounts) orrery.ExecutionID {
+	name := fmt.Sprint("user", k.state.Meta().GetLastExecution())
+	k.put(orrery.Job{Name: name, Uses: uses})
+	return k.triggerJob(name)
 }
 
 // end ends the running attempts of an execution.
-func (k *desk) end(id orrery.ExecutionID, succeeded bool) {
+func (k *dispatcherHarness) end(id orrery.ExecutionID, succeeded bool) {
 	for i, slot := range k.execution(id).Slots {
 		ref := &orrerypb.AttemptRef{Execution: uint64(id), Slot: uint32(i), N: slot.N, Fence: slot.Fence}
 		k.apply(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{Attempt: ref, Result: &orrerypb.Result{Succeeded: succeeded}}}}}})
@@ -59,14 +60,14 @@ func (k *desk) end(id orrery.ExecutionID, succeeded bool) {
 	k.settle()
 }
 
-func (k *desk) running() (ids []orrery.ExecutionID) {
+func (k *dispatcherHarness) running() (ids []orrery.ExecutionID) {
 	for _, x := range k.state.Assigned(0, 1000) {
 		ids = append(ids, orrery.ExecutionID(x.Execution.Id))
 	}
 	return ids
 }
 
-func (k *desk) wantRunning(ids ...orrery.ExecutionID) {
+func (k *dispatcherHarness) wantRunning(ids ...orrery.ExecutionID) {
 	k.t.Helper()
 	if got := k.running(); !slices.Equal(got, ids) {
 		k.t.Errorf("%v run, want %v", got, ids)
@@ -74,7 +75,7 @@ func (k *desk) wantRunning(ids ...orrery.ExecutionID) {
 }
 
 func TestALockIsServedByPriorityAndAge(t *testing.T) {
-	k := yard(t, amounts{"db": 1}, "m1", "m2")
+	k := resourceHarness(t, amounts{"db": 1}, "m1", "m2")
 	first, second := k.use(amounts{"db": 1}), k.use(amounts{"db": 1})
 	k.put(orrery.Job{Uses: amounts{"db": 1}, Priority: 5})
 	urgent, other := k.trigger(), k.use(nil)
@@ -86,7 +87,7 @@ func TestALockIsServedByPriorityAndAge(t *testing.T) {
 }
 
 func TestSkippedRunsLeaveTheLine(t *testing.T) {
-	k := yard(t, amounts{"db": 1}, "m1")
+	k := resourceHarness(t, amounts{"db": 1}, "m1")
 	holder := k.use(amounts{"db": 1})
 	k.put(orrery.Job{Uses: amounts{"db": 1}, StartDeadline: time.Minute})
 	skipped, next := k.trigger(), k.trigger()
@@ -102,7 +103,7 @@ func TestSmallRunsDoNotStarveALargeOne(t *testing.T) {
 	} {
 		for _, knob := range []string{"", KnobOvertakeInLine} {
 			t.Run(name+knob, func(t *testing.T) {
-				k := yard(t, amounts{"db": 2}, "m1")
+				k := resourceHarness(t, amounts{"db": 2}, "m1")
 				k.knobs[knob] = true
 				before, large, behind := k.use(test.small), k.use(test.large), k.use(test.small)
 				if knob != "" {
@@ -119,8 +120,8 @@ func TestSmallRunsDoNotStarveALargeOne(t *testing.T) {
 	}
 }
 
-func TestARunThatLacksSeveralThingsIsOvertakenForAnHour(t *testing.T) {
-	k := yard(t, amounts{"a": 1, "b": 1}, "m1", "m2")
+func TestARunThatLacksSeveralThingsIsOvertakenForAMinute(t *testing.T) {
+	k := resourceHarness(t, amounts{"a": 1, "b": 1}, "m1", "m2")
 	a, b, both := k.use(amounts{"a": 1}), k.use(amounts{"b": 1}), k.use(amounts{"a": 1, "b": 1})
 	overtakes := k.use(amounts{"a": 1})
 	k.end(a, true)
@@ -139,7 +140,7 @@ func TestARunThatLacksSeveralThingsIsOvertakenForAnHour(t *testing.T) {
 }
 
 func TestWhatCanNeverRunHoldsUpNobody(t *testing.T) {
-	k := yard(t, amounts{"db": 3}, "m1")
+	k := resourceHarness(t, amounts{"db": 3}, "m1")
 	holder, tooLarge := k.use(amounts{"db": 2}), k.use(amounts{"db": 3})
 	k.setCapacity("db", 2)
 	k.use(amounts{"db": 1, "tpu": 1})
@@ -153,7 +154,7 @@ func TestWhatCanNeverRunHoldsUpNobody(t *testing.T) {
 }
 
 func TestAMembersResourcesAreCounted(t *testing.T) {
-	k := yard(t, nil, "m1", "m2")
+	k := resourceHarness(t, nil, "m1", "m2")
 	first, second := k.use(amounts{"gpu": 1}), k.use(amounts{"gpu": 1})
 	k.wantRunning(first)
 	k.end(first, true)
@@ -161,7 +162,7 @@ func TestAMembersResourcesAreCounted(t *testing.T) {
 }
 
 func TestNothingIsHeldDuringABackOff(t *testing.T) {
-	k := yard(t, amounts{"db": 1}, "m1")
+	k := resourceHarness(t, amounts{"db": 1}, "m1")
 	k.put(orrery.Job{Uses: amounts{"db": 1}, Retry: orrery.Retry{Max: 1}})
 	retried, second, third := k.trigger(), k.trigger(), k.trigger()
 	k.end(retried, false)
@@ -175,7 +176,7 @@ func TestNothingIsHeldDuringABackOff(t *testing.T) {
 }
 
 func TestANewLeaderKnowsWhoHoldsAndWhoWaits(t *testing.T) {
-	k := yard(t, amounts{"db": 1}, "m1")
+	k := resourceHarness(t, amounts{"db": 1}, "m1")
 	holder, waiter := k.use(amounts{"db": 1}), k.use(amounts{"db": 1})
 	ref := k.theRun("m1").GetAttempt()
 	k.depose()
@@ -186,7 +187,7 @@ func TestANewLeaderKnowsWhoHoldsAndWhoWaits(t *testing.T) {
 }
 
 func TestWaitingForTheClusterIsNoMissedRun(t *testing.T) {
-	k := yard(t, amounts{"db": 1}, "m1")
+	k := resourceHarness(t, amounts{"db": 1}, "m1")
 	k.use(amounts{"db": 1, "slots": 2})
 	excused, unplaced := k.use(amounts{"db": 1}), k.use(amounts{"tpu": 1})
 	if k.passing(5*time.Second, "m1"); k.execution(unplaced).GetMissed() {
@@ -199,7 +200,7 @@ func TestWaitingForTheClusterIsNoMissedRun(t *testing.T) {
 }
 
 func TestAHolderIsLeased(t *testing.T) {
-	k := yard(t, amounts{"db": 1}, "m1")
+	k := resourceHarness(t, amounts{"db": 1}, "m1")
 	if k.use(amounts{"db": 1}); !k.theRun("m1").GetRestartable() {
 		t.Error("a cut-off member would keep running it after another run got its resource")
 	}
@@ -208,7 +209,7 @@ func TestAHolderIsLeased(t *testing.T) {
 // In any order of runs, ends, refusals and late commits, no capacity is exceeded, and everything runs in the end.
 func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		draw, k := seeded(rapid.Uint64().Draw(r, "seed")), yard(t, amounts{"a": 2, "b": 1}, "m1", "m2")
+		draw, k := seeded(rapid.Uint64().Draw(r, "seed")), resourceHarness(t, amounts{"a": 2, "b": 1}, "m1", "m2")
 		shapes := []amounts{nil, {"a": 1}, {"a": 2}, {"b": 1}, {"a": 1, "b": 1}, {"gpu": 1}, {"gpu": 1, "a": 1}, {"slots": 2}, {"slots": 2, "b": 1}}
 		endOne := func() {
 			if ids := k.running(); len(ids) > 0 {
@@ -261,7 +262,7 @@ func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
 
 func TestABookingRunsWhereItsFileWasSeen(t *testing.T) {
 	for targets, gone := range map[orrery.Targets]int{orrery.TargetsOne: 1, orrery.TargetsAll: 0} {
-		k := yard(t, nil, "m1", "m2")
+		k := resourceHarness(t, nil, "m1", "m2")
 		k.put(orrery.Job{Targets: targets})
 		book := func(member string) *orrerypb.ExecutionRecord {
 			def, _ := k.state.InForce("job")
@@ -283,7 +284,7 @@ func TestABookingRunsWhereItsFileWasSeen(t *testing.T) {
 
 func TestWatchesAreHandedOut(t *testing.T) {
 	members := []string{"m1", "m2", "m3"}
-	k := yard(t, nil, members...)
+	k := resourceHarness(t, nil, members...)
 	lists := func() string {
 		k.passing(2*time.Second, members...)
 		k.forget()
@@ -321,7 +322,7 @@ func TestWatchesAreHandedOut(t *testing.T) {
 func BenchmarkBesideALongLine(b *testing.B) {
 	for _, waiting := range []int{0, 1000, 100_000} {
 		b.Run(fmt.Sprint(waiting), func(b *testing.B) {
-			k := yard(b, amounts{"db": 1}, "m1", "m2")
+			k := resourceHarness(b, amounts{"db": 1}, "m1", "m2")
 			k.use(amounts{"db": 1})
 			for range waiting {
 				k.trigger()
@@ -337,7 +338,7 @@ func BenchmarkBesideALongLine(b *testing.B) {
 
 // It would otherwise be offered the resource, which then stays idle until the next tick.
 func TestARunOfABackfillThatMakesWayLeavesItsLine(t *testing.T) {
-	k := yard(t, amounts{"db": 1}) // it has no members
+	k := resourceHarness(t, amounts{"db": 1}) // it has no members
 	k.put(orrery.Job{Schedule: "@daily", Overlap: orrery.OverlapSkip, Uses: amounts{"db": 1}})
 	def, _ := k.state.InForce("job")
 	yesterday := int32(orrery.DateOf(k.wall, time.UTC) - 1)

@@ -16,6 +16,7 @@ type retry struct {
 	slot, n   int                 // n: the attempt that ended
 	read      *store.JobExecution // nil: not yet
 	placed    bool                // a proposal is pending
+	member    string              // that was last chosen for it
 	since     time.Duration       // by Boot; when it began to wait for an absent member; 0: it does not
 }
 
@@ -33,7 +34,7 @@ func (d *Dispatcher) backoffElapsed(m BackoffElapsed) {
 	} else if d.retries[i].n < m.N {
 		d.retries[i] = key
 	}
-	d.wanted[m.Execution] = true
+	d.toRead[m.Execution] = true
 }
 
 func compareRetries(a, b *retry) int {
@@ -52,6 +53,11 @@ func (d *Dispatcher) retryRead(id orrery.ExecutionID, je store.JobExecution) {
 		d.capacityFreed = true
 		return true
 	})
+	first, end := d.retriesOf(id)
+	if left := d.retries[first:end]; d.phase == dispatcherPlacing && len(left) > 0 && d.stranded(left) {
+		d.awaitMembers(left, d.candidates()) // one may have returned since the last tick
+		d.reportStranded(left)
+	}
 }
 
 func (d *Dispatcher) forgetRetries(id orrery.ExecutionID) {
@@ -76,7 +82,8 @@ func (d *Dispatcher) eachRetry(id orrery.ExecutionID, keep func(*retry) bool) {
 	d.retries = append(kept, d.retries[end:]...)
 }
 
-// retryProposed: the next attempt was assigned, or will be placed again at the next tick.
+// retryProposed handles the outcome of an Assign for a retry: the attempt was assigned or, with
+// again, is placed again at the next tick.
 func (d *Dispatcher) retryProposed(id orrery.ExecutionID, slot, n int, again bool) {
 	d.eachRetry(id, func(r *retry) bool {
 		if r.slot != slot || r.n != n {
@@ -87,33 +94,44 @@ func (d *Dispatcher) retryProposed(id orrery.ExecutionID, slot, n int, again boo
 	})
 }
 
-// checkRetries examines all retries. Those whose proposal was not applied are read again first.
+// checkRetries examines all retries. Retries whose proposal was not applied are read again first.
 func (d *Dispatcher) checkRetries() {
 	for _, r := range d.retries {
 		if r.read == nil && !r.placed {
-			d.wanted[r.execution] = true
+			d.toRead[r.execution] = true
 		}
 	}
 	if d.phase == dispatcherPlacing && len(d.retries) > 0 {
 		candidates := d.candidates()
-		d.awaitMembers(candidates)
+		d.awaitMembers(d.retries, candidates)
 		d.placeRetries(candidates, d.newRound(candidates), len(d.retries))
-		d.reportStranded()
+		for i := 0; i < len(d.retries); {
+			first, end := d.retriesOf(d.retries[i].execution)
+			d.reportStranded(d.retries[first:end])
+			i = end
+		}
 	}
 }
 
-// placeRetries chooses members for waiting retries, oldest executions first. Those that use resources
-// are left to the round.
+// placeable reports whether a member can be chosen for a retry now. A first attempt waits while others of its
+// execution are being withdrawn: if all are, the execution is placed anew, and this slot would become its only one.
+func (d *Dispatcher) placeable(r *retry) bool {
+	withdrawing := func(a *attempt) bool { return a.losing || a.maybeLost }
+	return r.read != nil && !r.placed && (r.n > 0 || !slices.ContainsFunc(d.executions[r.execution], withdrawing))
+}
+
+// placeRetries chooses members for waiting retries, oldest executions first. Retries that use
+// resources are left to the round.
 func (d *Dispatcher) placeRetries(candidates []orrery.Candidate, round *round, limit int) {
 	for _, r := range d.retries {
-		if r.read == nil || r.placed || len(r.read.Definition.Job.Uses) > 0 {
+		if !d.placeable(r) || len(r.read.Definition.Job.Uses) > 0 {
 			continue
 		}
-		round.serve(turnOf(r.read.Execution))
+		round.serve(earlier(turnOf(r.read.Execution), d.ready.firstWaiting)) // the sweep serves those behind a waiting execution
 		if limit--; limit < 0 {
 			return
 		}
-		if hasCapacity(candidates) || d.stays(r) {
+		if hasCapacity(candidates) || d.staysOnMember(r) {
 			d.placeRetry(r, candidates)
 		}
 	}
@@ -124,7 +142,7 @@ func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
 	if places == nil {
 		return
 	}
-	r.placed = true
+	r.placed, r.member = true, places[0].place.GetMember()
 	d.assigns = append(d.assigns, assignment{item: &orrerypb.AssignItem{
 		Execution: uint64(r.execution),
 		Slots:     []*orrerypb.SlotAssignment{{Slot: uint32(r.slot), N: uint32(r.n + 1), Place: places[0].place}},
@@ -132,9 +150,9 @@ func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
 }
 
 // chooseRetry chooses the member for a slot's next attempt by the job's policy. A retry that stays
-// on its member is assigned even if that is full: executions that target all members are too, and
-// would otherwise starve it. Other retries avoid the members of other slots and, with
-// RetryDifferent, that of the previous attempt.
+// on its member is assigned even if the member is full. Executions that target all members are also
+// assigned to full members, and would otherwise starve the retry. Other retries avoid the members
+// of other slots and, with RetryDifferent, that of the previous attempt. The retry of a file's run prefers the member that has it.
 func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []string {
 	job := &r.read.Definition.Job
 	p := d.catalog.Placement(job, d.config)
@@ -146,18 +164,29 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 			avoid = append(avoid, s.GetMember())
 		}
 	}
+	first, end := d.retriesOf(r.execution)
+	for _, other := range d.retries[first:end] { // the record does not show these yet
+		if other != r && other.placed {
+			avoid = append(avoid, other.member)
+		}
+	}
 	matching := slices.DeleteFunc(slices.Clone(candidates), func(c orrery.Candidate) bool {
 		return !p.Matches(c.Tags) && !d.env.Knob(KnobIgnoreTags)
 	})
 	one := orrery.Placement{Executor: p.Executor, Params: p.Params, Confinement: p.Confinement} // a tag's count is for all slots together
 	switch {
-	case d.stays(r):
+	case d.staysOnMember(r):
 		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member != before })
 		one.Targets = orrery.TargetsAll
 	case job.Retry.Node == orrery.RetryDifferent && d.expectsOther(p, before):
 		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member == before })
 	case job.Retry.Node == orrery.RetryDifferent:
-		avoid = append(avoid, before)
+		third := func(c orrery.Candidate) bool { return c.Member != before && !slices.Contains(avoid, c.Member) }
+		if slices.ContainsFunc(matching, third) { // otherwise its own member is better than that of another slot
+			avoid = append(avoid, before)
+		}
+	case len(slots) == 1:
+		matching = preferred(matching, one, r.read.Execution.GetPrefers())
 	}
 	return one.Choose(matching, uint64(r.execution)<<16|uint64(r.slot), avoid...)
 }
@@ -176,9 +205,9 @@ func (d *Dispatcher) expectsOther(p orrery.Placement, than string) bool {
 	return false
 }
 
-// stays reports whether a slot's next attempt runs on the previous attempt's member: it is pinned
+// staysOnMember reports whether a slot's next attempt runs on the previous attempt's member: it is pinned
 // there, or the job prefers the same member and the wait for it has not timed out.
-func (d *Dispatcher) stays(r *retry) bool {
+func (d *Dispatcher) staysOnMember(r *retry) bool {
 	if d.pinned(r) {
 		return true
 	}
@@ -186,7 +215,7 @@ func (d *Dispatcher) stays(r *retry) bool {
 	return same && !d.waitedTooLong(r) && d.mayReturn(r.read.Execution.GetSlots()[r.slot].GetMember())
 }
 
-// pinned reports whether a slot can only run on its own member, whose share of the work it is.
+// pinned reports whether a slot can only run on its own member, because it is that member's share of the work.
 func (d *Dispatcher) pinned(r *retry) bool {
 	return r.read.Definition.Job.Placement(d.config).Targets == orrery.TargetsAll ||
 		orrery.CauseKind(r.read.Execution.GetCause()) == orrery.CauseBoot || len(r.read.Execution.GetMembers()) > 0
@@ -199,12 +228,12 @@ func (d *Dispatcher) waitedTooLong(r *retry) bool {
 
 // awaitMembers records which retries wait because their previous member is absent or no longer
 // suits the job.
-func (d *Dispatcher) awaitMembers(candidates []orrery.Candidate) {
+func (d *Dispatcher) awaitMembers(retries []*retry, candidates []orrery.Candidate) {
 	present := make(map[string]orrery.Candidate, len(candidates))
 	for _, c := range candidates {
 		present[c.Member] = c
 	}
-	for _, r := range d.retries {
+	for _, r := range retries {
 		if r.read == nil {
 			continue
 		}
@@ -223,25 +252,20 @@ func (d *Dispatcher) mayReturn(name string) bool {
 	return m != nil && m.known && (m.confirmed || m.roster.Status <= MemberSuspect)
 }
 
-// reportStranded reports executions whose remaining slots have all waited misfire_after for absent
-// members. The state sets a deadline for the wait, at which they are reported again.
-func (d *Dispatcher) reportStranded() {
-	if !store.Strands(d.version) {
+// reportStranded reports an execution whose remaining slots have all waited misfire_after for absent
+// members. The state sets a deadline for the wait, and at that deadline the execution is reported
+// again.
+func (d *Dispatcher) reportStranded(left []*retry) {
+	if !store.Strands(d.version) || !d.stranded(left) {
 		return
 	}
-	for i := 0; i < len(d.retries); {
-		first, end := d.retriesOf(d.retries[i].execution)
-		if left := d.retries[first:end]; d.stranded(left) {
-			item := &orrerypb.AssignItem{Execution: uint64(left[0].execution), Paused: d.awaitPause(left)}
-			for _, r := range left {
-				item.Slots = append(item.Slots, &orrerypb.SlotAssignment{Slot: uint32(r.slot), N: uint32(r.n + 1)})
-				r.placed = true
-			}
-			d.env.Emit(ProbeStranded)
-			d.assigns = append(d.assigns, assignment{item: item})
-		}
-		i = end
+	item := &orrerypb.AssignItem{Execution: uint64(left[0].execution), Paused: d.awaitPause(left)}
+	for _, r := range left {
+		item.Slots = append(item.Slots, &orrerypb.SlotAssignment{Slot: uint32(r.slot), N: uint32(r.n + 1)})
+		r.placed = true
 	}
+	d.env.Emit(ProbeStranded)
+	d.assigns = append(d.assigns, assignment{item: item})
 }
 
 // stranded reports whether the retries of an execution must be reported to the state.
@@ -250,6 +274,15 @@ func (d *Dispatcher) stranded(left []*retry) bool {
 		if r.read == nil || r.placed || !d.pinned(r) || !d.waitedTooLong(r) {
 			return false
 		}
+	}
+	open := 0
+	for _, slot := range left[0].read.Execution.GetSlots() {
+		if orrery.State(slot.GetState()) != orrery.StateClosed {
+			open++
+		}
+	}
+	if open > len(left) { // it is read again when its other attempts end
+		return false
 	}
 	until, reported := left[0].read.StrandedUntil()
 	return !reported || !d.clock.now().Before(until) && !d.awaitPause(left)

@@ -9,9 +9,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// upToDate is like working, with a state of the newest version.
-func upToDate(t *testing.T, job orrery.Job, members ...string) *desk {
-	k := newDesk(t, members...)
+// upToDate is like harnessWithSessions, with a state of the newest version.
+func upToDate(t *testing.T, job orrery.Job, members ...string) *dispatcherHarness {
+	k := newDispatcherHarness(t, members...)
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	k.put(job)
 	k.lead()
@@ -69,7 +69,7 @@ func TestAPartWaitsForItsMemberAsLongAsABackoffMayLast(t *testing.T) {
 
 // A member that no longer suits the job counts as absent.
 func TestARetryOnTheSameMemberDoesNotWaitForOneThatNoLongerSuits(t *testing.T) {
-	k := newDesk(t, "m1", "m2")
+	k := newDispatcherHarness(t, "m1", "m2")
 	for i := range k.roster {
 		k.roster[i].Tags = map[string]string{"role": "web"}
 	}
@@ -90,7 +90,7 @@ func TestARetryOnTheSameMemberDoesNotWaitForOneThatNoLongerSuits(t *testing.T) {
 
 // A retry queues on a full member, like executions that target all members.
 func TestARetryWaitsForItsTurnOnAFullMember(t *testing.T) {
-	k := working(t, orrery.Job{Targets: orrery.TargetsAll, Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll, Retry: orrery.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	k.finishes("m1", k.theRun("m1"), orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit})
 	for range 4 {

@@ -13,7 +13,7 @@ import (
 var inShop = map[string]string{orrery.ScopeKey: "shop"}
 
 // defineShop defines the scope shop, whose jobs run as a user.
-func (k *desk) defineShop(user string) {
+func (k *dispatcherHarness) defineShop(user string) {
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	write := &orrerypb.WriteNamed{Named: wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{user}})}
 	if a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}); a.GetCode() != "" {
@@ -23,7 +23,7 @@ func (k *desk) defineShop(user string) {
 }
 
 func TestOnlyMembersWithTheScopesUserGetItsJobs(t *testing.T) {
-	k := working(t, orrery.Job{Metadata: inShop, Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1", "m2")
+	k := harnessWithSessions(t, orrery.Job{Metadata: inShop, Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1", "m2")
 	k.runAs = map[string]string{"m1": "web", "m2": "web,shop"}
 	k.passing(time.Second, "m1", "m2")
 	k.defineShop("shop")
@@ -40,7 +40,7 @@ func TestOnlyMembersWithTheScopesUserGetItsJobs(t *testing.T) {
 
 // It would ignore the confinement, so an attempt that waits there for a slot is taken back.
 func TestAnOlderMemberIsNotSentAnAttemptOfANewScope(t *testing.T) {
-	k := working(t, orrery.Job{Metadata: inShop, Targets: orrery.TargetsAll}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Metadata: inShop, Targets: orrery.TargetsAll}, "m1")
 	k.trigger()
 	first := k.theRun("m1")
 	k.trigger()
@@ -57,7 +57,7 @@ func TestAnOlderMemberIsNotSentAnAttemptOfANewScope(t *testing.T) {
 }
 
 func TestWatchesFollowTheUserOfTheirScope(t *testing.T) {
-	k := yard(t, nil, "m1", "m2")
+	k := resourceHarness(t, nil, "m1", "m2")
 	k.runAs = map[string]string{"m1": "shop,admin"}
 	k.put(orrery.Job{Metadata: inShop, Triggers: []orrery.Trigger{{Kind: orrery.TriggerFile}}})
 	var former uint64

@@ -33,6 +33,8 @@ type member struct {
 	refusedAt time.Duration // by Boot; when it last did
 
 	offers memberOffers
+	link   link
+	lags   bool // by its heartbeats
 
 	checking, next renewal // heartbeats that wait for the current quorum check, and for the next one
 
@@ -50,7 +52,7 @@ type member struct {
 
 	bootID         string // its machine's boot id; "": not reported
 	recordedBootID string // the boot id recorded in the state
-	forgotten      bool   // it has left, and the state has no boot id for it
+	bootIDRemoved  bool   // it has left, and the state has no boot id for it
 
 	inventory    []*orrerypb.HeldAttempt
 	unreconciled bool // its inventory waits until the state has been read
@@ -141,23 +143,23 @@ func (d *Dispatcher) memberChanged(about Member) {
 func (d *Dispatcher) announce() {
 	for _, m := range d.membersByName() {
 		if m.known && m.session == 0 && m.roster.Status != MemberLeft {
-			d.introduce(m.name)
+			d.announceTo(m.name)
 		}
 	}
 }
 
-// greet announces this leader to a member as soon as it appears or reappears. It gets no work until
+// announceOnArrival announces this leader to a member as soon as it appears or reappears. It gets no work until
 // it opens a session, and a new leader places nothing before that.
-func (d *Dispatcher) greet(about Member) {
+func (d *Dispatcher) announceOnArrival(about Member) {
 	m := d.members[about.Name]
 	if about.Status == MemberAlive && (m.session == 0 || m.incarnation < about.Incarnation) {
-		d.introduce(m.name)
+		d.announceTo(m.name)
 	}
 }
 
-// introduce sends LeaderKnown to a member. If it is lost, the next tick repeats it; duplicates are
+// announceTo sends LeaderKnown to a member. If it is lost, the next tick repeats it; duplicates are
 // harmless.
-func (d *Dispatcher) introduce(member string) {
+func (d *Dispatcher) announceTo(member string) {
 	d.env.Send(memberAddress(d.env, member, RosterName), &orrerypb.LeaderKnown{Term: d.term, Leader: d.env.Self()})
 }
 
@@ -169,15 +171,15 @@ func (d *Dispatcher) staleHeartbeat(h *orrerypb.Heartbeat) bool {
 		return true
 	case d.term == 0:
 		if h.GetTerm() > d.earlyTerm {
-			d.early, d.earlyTerm = make(map[string]bool), h.GetTerm()
+			d.heardEarly, d.earlyTerm = make(map[string]bool), h.GetTerm()
 		}
-		if h.GetTerm() == d.earlyTerm && d.early != nil {
-			d.early[h.GetMember()] = true
+		if h.GetTerm() == d.earlyTerm && d.heardEarly != nil {
+			d.heardEarly[h.GetMember()] = true
 		}
 		d.env.Send(memberAddress(d.env, h.GetMember(), ExecutorName), &orrerypb.NotLeader{Term: h.GetTerm()})
 		return true
 	case h.GetTerm() < d.term:
-		d.introduce(h.GetMember())
+		d.announceTo(h.GetMember())
 		return true
 	case h.GetTerm() > d.term:
 		return true
@@ -199,6 +201,8 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	m.heardAt = now
 	if h.GetSession() == 0 {
 		d.open(m, h)
+	} else if m.name != d.env.Self() {
+		m.link.heard(h, m.seq, now)
 	}
 	m.seq = h.GetSeq()
 	if h.GetSession() != 0 || h.GetGrantedNs() != 0 {
@@ -206,16 +210,16 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	}
 	if d.deaf(m) {
 		d.env.Emit(ProbeMemberDeaf)
-		if h.GetGrantedNs() != 0 { // a grant without a lease lets it show when it hears again; older releases cannot
+		if h.GetGrantedNs() != 0 { // a grant without a lease lets the member show that it receives again; older releases cannot
 			d.send(m, &orrerypb.HeartbeatGranted{Term: d.term, Session: m.session, Incarnation: m.incarnation, SentNs: h.GetSentNs()})
 		}
 		return
 	}
 	m.deadline = max(m.deadline, now+d.lostAfter())
 	m.capacity, m.executors = int(h.GetSlots())*processCost, h.GetExecutors()
-	m.offers.understood = h.GetAcceptsOffers()
+	m.offers.supported, m.lags = h.GetAcceptsOffers(), h.GetLags()
 	m.server, m.applyVersion, m.bootID = h.GetServer(), h.GetApplyVersion(), h.GetBoot()
-	d.reported(m, h)
+	d.handleReport(m, h)
 	m.clock.observe(h, now, d.config.HeartbeatEvery)
 	d.adoptTime(h)
 	if h.GetSession() != 0 {
@@ -236,6 +240,7 @@ func (d *Dispatcher) open(m *member, h *orrerypb.Heartbeat) {
 		d.sessions++
 		m.session, m.grantSeenAt, m.clock = d.sessions, d.env.Boot(), memberClock{}
 		m.checking, m.next = renewal{}, renewal{} // of another incarnation, by another clock
+		m.link.grantFor = 0
 		d.resetOffers(m)
 		d.env.Emit(SessionOpened{m.name, h.GetIncarnation(), m.session})
 	}
@@ -263,7 +268,7 @@ func (d *Dispatcher) confirm(m *member) {
 		return
 	}
 	m.confirmed = true
-	d.driveAll(m)
+	d.advanceAttempts(m)
 	d.capacityFreed = true
 	d.advance()
 }
@@ -292,7 +297,7 @@ func (d *Dispatcher) allConfirmed() bool {
 
 func (d *Dispatcher) othersConfirmed() bool {
 	for _, m := range d.members {
-		heard := m.session != 0 || d.earlyTerm == d.term && d.early[m.name]
+		heard := m.session != 0 || d.earlyTerm == d.term && d.heardEarly[m.name]
 		if m.known && !m.confirmed && m.roster.Status <= MemberSuspect && (m.name != d.prevLeader || heard) && m.name != d.env.Self() {
 			return false
 		}
@@ -360,6 +365,7 @@ func (d *Dispatcher) grant(m *member, r renewal) {
 		return
 	}
 	m.deadline = max(m.deadline, r.received+d.lostAfter())
+	m.link.granted(r, d.env.Boot())
 	d.send(m, &orrerypb.HeartbeatGranted{
 		Term:             d.term,
 		Session:          m.session,
@@ -381,7 +387,7 @@ func (d *Dispatcher) floor(m *member) orrery.Fence {
 	if !d.mirrored {
 		return 0
 	}
-	floor := d.newest + 1
+	floor := d.highestFence + 1
 	if d.env.Knob(KnobRaiseFloorEarly) {
 		return floor
 	}
@@ -413,7 +419,7 @@ func (d *Dispatcher) expireSessions() {
 
 // closeSession ends a session. If the member is heard but deaf, only attempts that it never started are
 // lost: the others continue, and their results arrive. Jobs with OnLostWait wait until the member
-// leaves, which ends its processes. Orphans are not its own.
+// leaves, which ends its processes. Orphans are left alone, as they run on another machine.
 func (d *Dispatcher) closeSession(m *member, heard bool) {
 	reason, left := orrery.ReasonSilent, m.roster.Status == MemberLeft
 	if left {
@@ -426,6 +432,8 @@ func (d *Dispatcher) closeSession(m *member, heard bool) {
 		if a.job != nil && !a.orphan && (left || a.job.OnLost != orrery.OnLostWait) && !(heard && a.held) {
 			d.env.Emit(ProbeMemberSilent)
 			d.markLost(a, reason)
+		} else if a.job != nil && a.job.OnLost == orrery.OnLostWait && !heard {
+			d.env.Emit(ProbeMemberAwaited)
 		}
 	}
 	m.session, m.confirmed, m.unreconciled = 0, false, false
@@ -440,89 +448,4 @@ func (m *member) byFence() []*attempt {
 		attempts = append(attempts, m.attempts[fence])
 	}
 	return attempts
-}
-
-// Boot jobs run once per boot of a machine, on that member. Members report their machine's boot id;
-// the state records the ids already handled.
-
-// checkBoots queries the state about all members whose boot id may not be recorded yet, until it
-// is. Members are included once gossip has reported their tags.
-func (d *Dispatcher) checkBoots() {
-	if d.phase != dispatcherPlacing || d.bootsRef != 0 || d.env.Knob(KnobIgnoreStarts) {
-		return
-	}
-	starts, left := make(map[string]string), false
-	for _, m := range d.members {
-		if d.eligible(m) && m.roster.Tags != nil && m.bootID != "" && m.bootID != m.recordedBootID {
-			starts[m.name] = m.bootID
-		}
-		m.forgotten = m.forgotten && m.roster.Status == MemberLeft
-		left = left || m.roster.Status == MemberLeft && !m.forgotten
-	}
-	if len(starts) > 0 || left {
-		d.bootsRef = d.query(func(ref uint64) any { return ReadStarts{ReplyTo: DispatcherName, Ref: ref, Starts: starts} })
-		d.bootsAsked = starts
-	}
-}
-
-func (d *Dispatcher) startsRead(m StartsRead) {
-	asked := d.bootsAsked
-	d.bootsRef, d.bootsAsked = 0, nil
-	due := d.dueOnBoot(m.Jobs)
-	for _, member := range d.membersByName() {
-		start, noted := asked[member.name], slices.Contains(m.Noted, member.name)
-		switch {
-		case member.roster.Status == MemberLeft:
-			if !member.forgotten && noted {
-				d.recordBoot(member, "", nil)
-			}
-			member.forgotten = true
-		case start == "" || start != member.bootID: // not asked about, or it restarted in the meantime
-		case !m.News[member.name]:
-			if noted {
-				member.recordedBootID = start
-			}
-		case !m.Paused && !d.paused(member, d.memberPauses(time.Time{})): // otherwise the jobs run after the pause
-			d.recordBoot(member, start, due)
-		}
-	}
-}
-
-// dueOnBoot returns the boot jobs that are currently in force.
-func (d *Dispatcher) dueOnBoot(jobs []*store.Definition) []*store.Definition {
-	return slices.DeleteFunc(jobs, func(def *store.Definition) bool {
-		return def.Schedule == nil || !def.Schedule.OnBoot() || !d.inForce(&def.Job)
-	})
-}
-
-// inForce reports whether the current time is within the job's start and end.
-func (d *Dispatcher) inForce(job *orrery.Job) bool {
-	now := d.clock.now()
-	return !now.Before(job.StartsAt) && (job.ExpiresAt.IsZero() || now.Before(job.ExpiresAt))
-}
-
-// recordBoot records a boot id, and runs those of the due jobs that may run on the member, however
-// busy it is.
-func (d *Dispatcher) recordBoot(m *member, start string, due []*store.Definition) {
-	boot := &orrerypb.Boot{Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation}, Boot: start}
-	for _, def := range due {
-		if d.placement(&def.Job).Suits(m.candidate()) {
-			boot.Jobs, boot.Dates = append(boot.Jobs, def.Base()), append(boot.Dates, int32(def.Job.DateAt(d.config, d.clock.now())))
-		}
-	}
-	d.propose(&orrerypb.Command{Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Boot{Boot: boot}}}}, startProposed{m, start})
-}
-
-type startProposed struct {
-	member *member
-	start  string
-}
-
-func (s startProposed) settle(_ *Dispatcher, p Proposed) {
-	switch done := tookEffect(p) && p.Answer.GetCode() == ""; {
-	case s.start == "":
-		s.member.recordedBootID, s.member.forgotten = "", done
-	case done:
-		s.member.recordedBootID = s.start
-	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func TestADispatcherThatDoesNotLeadSaysSo(t *testing.T) {
-	k := newDesk(t, "m1")
+	k := newDispatcherHarness(t, "m1")
 	k.give(k.heartbeat("m1"))
 	if n := heardBy[*orrerypb.NotLeader](k, "m1"); len(n) != 1 || n[0].GetLeader() != "" {
 		t.Errorf("m1 heard %v", k.said)
@@ -27,7 +27,7 @@ func TestADispatcherThatDoesNotLeadSaysSo(t *testing.T) {
 }
 
 func TestALeaderMakesItselfKnownUntilASessionIsOpen(t *testing.T) {
-	k := newDesk(t, "m1", "m2")
+	k := newDispatcherHarness(t, "m1", "m2")
 	k.lead()
 	k.open("m1")
 	k.forget()
@@ -50,7 +50,7 @@ func TestALeaderMakesItselfKnownUntilASessionIsOpen(t *testing.T) {
 
 // A member that appears or reappears learns of the leader before the next tick.
 func TestALeaderAnnouncesItselfToNewMembers(t *testing.T) {
-	k := newDesk(t, "m1")
+	k := newDispatcherHarness(t, "m1")
 	k.lead()
 	k.open("m1")
 	for name, c := range map[string]struct {
@@ -72,7 +72,7 @@ func TestALeaderAnnouncesItselfToNewMembers(t *testing.T) {
 }
 
 func TestALeaseIsRenewedOnlyByAQuorumCheckBegunAfterReceipt(t *testing.T) {
-	k := newDesk(t, "m1", "m2")
+	k := newDispatcherHarness(t, "m1", "m2")
 	k.lead()
 	k.slow = true
 	k.give(k.heartbeat("m1")) // begins a check
@@ -94,7 +94,7 @@ func TestALeaseIsRenewedOnlyByAQuorumCheckBegunAfterReceipt(t *testing.T) {
 }
 
 func TestHeartbeatsThatComeDuringACheckShareTheNext(t *testing.T) {
-	k := newDesk(t, "m1", "m2", "m3")
+	k := newDispatcherHarness(t, "m1", "m2", "m3")
 	k.lead()
 	k.slow = true
 	for _, name := range []string{"m1", "m2", "m3"} {
@@ -111,7 +111,7 @@ func TestHeartbeatsThatComeDuringACheckShareTheNext(t *testing.T) {
 }
 
 func TestAQuorumCheckThatIsNeverAnsweredIsBegunAgain(t *testing.T) {
-	k := newDesk(t, "m1")
+	k := newDispatcherHarness(t, "m1")
 	k.lead()
 	k.slow = true
 	k.give(k.heartbeat("m1"))
@@ -127,7 +127,7 @@ func TestAQuorumCheckThatIsNeverAnsweredIsBegunAgain(t *testing.T) {
 }
 
 func TestASlowQuorumCheckStillGrants(t *testing.T) {
-	k := newDesk(t, "m1")
+	k := newDispatcherHarness(t, "m1")
 	k.lead()
 	k.slow = true
 	k.give(k.heartbeat("m1"))
@@ -148,7 +148,7 @@ func TestAnOldOrForeignHeartbeatRenewsNothing(t *testing.T) {
 		"without a member":           func(h *orrerypb.Heartbeat) { h.Member = "" },
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := working(t, orrery.Job{}, "m1")
+			k := harnessWithSessions(t, orrery.Job{}, "m1")
 			k.forget()
 			h := k.heartbeat("m1")
 			change(h)
@@ -162,7 +162,7 @@ func TestAnOldOrForeignHeartbeatRenewsNothing(t *testing.T) {
 }
 
 func TestSilenceCountsFromTheLastHeartbeatReceived(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	k.starts("m1", k.theRun("m1"))
 	k.passing(20*time.Second, "m1")
@@ -173,7 +173,7 @@ func TestSilenceCountsFromTheLastHeartbeatReceived(t *testing.T) {
 }
 
 func TestANewLeaderCountsTheWholeOfLostAfterFromItsBarrier(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	k.passing(25 * time.Second)
 	k.depose()
@@ -184,7 +184,7 @@ func TestANewLeaderCountsTheWholeOfLostAfterFromItsBarrier(t *testing.T) {
 }
 
 func TestAPausedLeaderSkipsOneSilenceCheck(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	k.starts("m1", k.theRun("m1"))
 	k.sleep(time.Minute)
@@ -206,7 +206,7 @@ func TestOnLostDecidesAfterASilence(t *testing.T) {
 		"fail": {orrery.OnLostFail, orrery.StateClosed, orrery.ReasonSilent},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := working(t, orrery.Job{OnLost: tt.onLost, Retry: orrery.Retry{Max: 3}}, "m1")
+			k := harnessWithSessions(t, orrery.Job{OnLost: tt.onLost, Retry: orrery.Retry{Max: 3}}, "m1")
 			id := k.trigger()
 			k.passing(time.Minute)
 			k.wantSlot(id, 0, tt.state, 1, "m1")
@@ -216,7 +216,7 @@ func TestOnLostDecidesAfterASilence(t *testing.T) {
 }
 
 func TestOnLostWaitEndsWhenTheMemberLeaves(t *testing.T) {
-	k := working(t, orrery.Job{OnLost: orrery.OnLostWait}, "m1")
+	k := harnessWithSessions(t, orrery.Job{OnLost: orrery.OnLostWait}, "m1")
 	id := k.trigger()
 	k.starts("m1", k.theRun("m1"))
 	k.passing(time.Minute)
@@ -241,7 +241,7 @@ func TestOnlyRestartableAttemptsAreLeased(t *testing.T) {
 		"two at once do no harm":             {orrery.Job{Retry: retry, Delivery: orrery.DeliveryAtLeastOnce}, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := working(t, tt.job, "m1")
+			k := harnessWithSessions(t, tt.job, "m1")
 			k.trigger()
 			if r := k.theRun("m1"); r.GetExclusive() != tt.exclusive || r.GetRestartable() != tt.restartable {
 				t.Errorf("exclusive %v, restartable %v", r.GetExclusive(), r.GetRestartable())
@@ -253,7 +253,7 @@ func TestOnlyRestartableAttemptsAreLeased(t *testing.T) {
 func TestUpdateAttemptIsRepeated(t *testing.T) {
 	for name, takeover := range map[string]bool{"by the leader that saw it": false, "by the next": true} {
 		t.Run(name, func(t *testing.T) {
-			k := working(t, orrery.Job{}, "m1")
+			k := harnessWithSessions(t, orrery.Job{}, "m1")
 			k.trigger()
 			r := k.theRun("m1")
 			k.starts("m1", r)
@@ -279,12 +279,12 @@ func TestUpdateAttemptIsRepeated(t *testing.T) {
 }
 
 func TestNothingIsPlacedOnAMemberWithoutASession(t *testing.T) {
-	for name, prepare := range map[string]func(k *desk){
-		"it never spoke":               func(*desk) {},
-		"it asked and was not granted": func(k *desk) { k.slow = true; k.give(k.heartbeat("m1")); k.settle() },
-		"it does not hear the grants":  func(k *desk) { k.give(k.heartbeat("m1")); k.settle() },
-		"it missed three heartbeats":   func(k *desk) { k.open("m1"); k.passing(3 * time.Second) },
-		"it missed three grants": func(k *desk) {
+	for name, prepare := range map[string]func(k *dispatcherHarness){
+		"it never spoke":               func(*dispatcherHarness) {},
+		"it asked and was not granted": func(k *dispatcherHarness) { k.slow = true; k.give(k.heartbeat("m1")); k.settle() },
+		"it does not hear the grants":  func(k *dispatcherHarness) { k.give(k.heartbeat("m1")); k.settle() },
+		"it missed three heartbeats":   func(k *dispatcherHarness) { k.open("m1"); k.passing(3 * time.Second) },
+		"it missed three grants": func(k *dispatcherHarness) {
 			k.open("m1")
 			granted := int64(k.boot) - 5
 			for range 4 {
@@ -295,24 +295,24 @@ func TestNothingIsPlacedOnAMemberWithoutASession(t *testing.T) {
 				k.settle()
 			}
 		},
-		"the gossip does not know it": func(k *desk) {
+		"the gossip does not know it": func(k *dispatcherHarness) {
 			k.roster = nil
 			k.depose()
 			k.roster = []Member{{Name: "m1", Incarnation: 1}}
 			k.open("m1")
 		},
-		"gossip reports the previous incarnation": func(k *desk) {
+		"gossip reports the previous incarnation": func(k *dispatcherHarness) {
 			k.roster[0].Incarnation = 2
 			k.open("m1")
 			k.give(MemberChanged{Member{Name: "m1", Incarnation: 1}})
 		},
-		"it left": func(k *desk) {
+		"it left": func(k *dispatcherHarness) {
 			k.open("m1")
 			k.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Status: MemberLeft}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newDesk(t, "m1")
+			k := newDispatcherHarness(t, "m1")
 			k.put(orrery.Job{})
 			k.lead()
 			k.pass(time.Second)
@@ -327,13 +327,13 @@ func TestNothingIsPlacedOnAMemberWithoutASession(t *testing.T) {
 }
 
 func TestTheGossipMayCallALivingMemberFailed(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Status: MemberFailed}})
 	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m1")
 }
 
 func TestANewLeaderCollectsSessionsForOneHeartbeat(t *testing.T) {
-	k := newDesk(t, "m1", "m2")
+	k := newDispatcherHarness(t, "m1", "m2")
 	k.put(orrery.Job{})
 	k.lead()
 	k.open("m1")
@@ -348,7 +348,7 @@ func TestANewLeaderCollectsSessionsForOneHeartbeat(t *testing.T) {
 }
 
 func TestWhenAllMembersHaveASessionNothingIsWaitedFor(t *testing.T) {
-	k := newDesk(t, "m1", "m2", "m3")
+	k := newDispatcherHarness(t, "m1", "m2", "m3")
 	k.roster[2].Status = MemberFailed
 	k.put(orrery.Job{})
 	id := k.trigger()
@@ -361,7 +361,7 @@ func TestWhenAllMembersHaveASessionNothingIsWaitedFor(t *testing.T) {
 }
 
 func TestThePreviousLeadersSessionIsNotAwaited(t *testing.T) {
-	k := newDesk(t, "m1", "m2")
+	k := newDispatcherHarness(t, "m1", "m2")
 	k.led = "m2" // killed, and the gossip calls it alive
 	k.put(orrery.Job{})
 	id := k.trigger()
@@ -374,7 +374,7 @@ func TestThePreviousLeadersSessionIsNotAwaited(t *testing.T) {
 
 // After a transfer the previous leader is alive, and jobs that run everywhere must not leave it out.
 func TestThePreviousLeadersSessionIsAwaitedOnceItWasHeard(t *testing.T) {
-	k := newDesk(t, "m1", "m2")
+	k := newDispatcherHarness(t, "m1", "m2")
 	k.led = "m2"
 	k.put(orrery.Job{Targets: orrery.TargetsAll})
 	id := k.trigger()
@@ -388,14 +388,14 @@ func TestThePreviousLeadersSessionIsAwaitedOnceItWasHeard(t *testing.T) {
 }
 
 func TestFiresBeforeTheSessionsAreCollectedGoWithoutMembers(t *testing.T) {
-	due := func(k *desk) FireDue {
+	due := func(k *dispatcherHarness) FireDue {
 		def, _ := k.state.InForce("job")
 		item := &orrerypb.FireItem{Uid: def.Record.GetUid(), Version: def.Record.GetVersion(), Decision: &orrerypb.Decision{DueNs: 1}}
 		return FireDue{Ref: 9, Term: k.term, Items: []DueItem{{Item: item, Placement: orrery.Placement{}, Start: true}}}
 	}
 	for name, ready := range map[string]bool{"collecting": false, "placing": true} {
 		t.Run(name, func(t *testing.T) {
-			k := newDesk(t, "m1")
+			k := newDispatcherHarness(t, "m1")
 			k.put(orrery.Job{})
 			k.lead()
 			if ready {
@@ -415,7 +415,7 @@ func TestFiresBeforeTheSessionsAreCollectedGoWithoutMembers(t *testing.T) {
 }
 
 func TestTheFloorStopsAtUnconfirmedAttempts(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.trigger()
 	k.trigger()
 	runs := k.runs("m1")
@@ -440,7 +440,7 @@ func TestTheFloorStopsAtUnconfirmedAttempts(t *testing.T) {
 }
 
 func TestADeafMemberCountsAsSilent(t *testing.T) {
-	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	heard, unheard := k.trigger(), k.trigger()
 	k.starts("m1", k.runs("m1")[0])
 	held := &orrerypb.HeldAttempt{Attempt: k.runs("m1")[0].GetAttempt()}
@@ -459,13 +459,13 @@ func TestADeafMemberCountsAsSilent(t *testing.T) {
 	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m1")
 }
 
-func (k *desk) configure(c orrery.ClusterConfig) {
+func (k *dispatcherHarness) configure(c orrery.ClusterConfig) {
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(c)}}})
 	k.settle()
 }
 
 func TestShorterSettingsDoNotShortenALeaseThatWasGranted(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	k.configure(orrery.ClusterConfig{LostAfter: 10 * time.Second})
 	k.passing(time.Second, "m1")
@@ -476,7 +476,7 @@ func TestShorterSettingsDoNotShortenALeaseThatWasGranted(t *testing.T) {
 }
 
 func TestShorterSettingsDoNotShortenALeaseThatALeaderBeforeGranted(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	k.configure(orrery.ClusterConfig{LostAfter: 10 * time.Second, MaxClockSkew: time.Second})
 	k.passing(time.Second)
@@ -488,7 +488,7 @@ func TestShorterSettingsDoNotShortenALeaseThatALeaderBeforeGranted(t *testing.T)
 }
 
 func TestSilenceIsNoShorterThanTheLeaseHoweverLateItWasGranted(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	k.slow = true
 	k.beat("m1")
@@ -500,7 +500,7 @@ func TestSilenceIsNoShorterThanTheLeaseHoweverLateItWasGranted(t *testing.T) {
 }
 
 func TestAHeartbeatIsNotGrantedToTheNextIncarnation(t *testing.T) {
-	k := newDesk(t, "m1")
+	k := newDispatcherHarness(t, "m1")
 	k.lead()
 	k.slow = true
 	k.give(k.heartbeat("m1"))
@@ -517,7 +517,7 @@ func TestAHeartbeatIsNotGrantedToTheNextIncarnation(t *testing.T) {
 }
 
 func TestALateCheckGrantsOnlyWhatCameBeforeIt(t *testing.T) {
-	k := newDesk(t, "m1")
+	k := newDispatcherHarness(t, "m1")
 	k.lead()
 	k.slow = true
 	k.give(k.heartbeat("m1"))
@@ -537,7 +537,7 @@ func TestALateCheckGrantsOnlyWhatCameBeforeIt(t *testing.T) {
 }
 
 func TestASessionThatOpensBeforeTheStateWasReadIsReconciledAfter(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.trigger()
 	r := k.theRun("m1")
 	k.give(LeadershipLost{k.term})
@@ -559,7 +559,7 @@ func TestASessionThatOpensBeforeTheStateWasReadIsReconciledAfter(t *testing.T) {
 }
 
 func TestChangedSettingsCountFromTheNextGrant(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.configure(orrery.ClusterConfig{LostAfter: time.Minute})
 	k.forget()
 	k.beat("m1")
@@ -585,7 +585,7 @@ func TestTheVersionOfApplyIsRaisedWhenEveryServerOffersIt(t *testing.T) {
 		"agents do not count":   {map[string]uint32{"m1": 3}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newDesk(t)
+			k := newDispatcherHarness(t)
 			for name := range tt.offers {
 				if name == "s9" {
 					k.unseen = []string{name}
@@ -624,9 +624,9 @@ func TestTheVersionOfApplyIsRaisedWhenEveryServerOffersIt(t *testing.T) {
 	}
 }
 
-// started is a desk with a @reboot job for role web, which m1 has, and members that report boot ids.
-func started(t *testing.T) *desk {
-	k := newDesk(t, "m1", "m2")
+// harnessWithBootJob is a harness with a @reboot job for role web, which m1 has, and members that report boot ids.
+func harnessWithBootJob(t *testing.T) *dispatcherHarness {
+	k := newDispatcherHarness(t, "m1", "m2")
 	k.roster[0].Tags, k.roster[1].Tags = map[string]string{"role": "web"}, map[string]string{"role": "db"}
 	k.machine = map[string]string{"m1": "one", "m2": "one"}
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 3}}})
@@ -639,7 +639,7 @@ func started(t *testing.T) *desk {
 }
 
 // wantRuns says on which members the executions of the job began so far.
-func (k *desk) wantRuns(when string, want ...string) {
+func (k *dispatcherHarness) wantRuns(when string, want ...string) {
 	k.t.Helper()
 	var members []string
 	for id := range orrery.ExecutionID(k.state.Meta().GetLastExecution()) {
@@ -651,7 +651,7 @@ func (k *desk) wantRuns(when string, want ...string) {
 }
 
 func TestAJobRunsOnceForEachStartOfAMachineThatMatches(t *testing.T) {
-	k := started(t)
+	k := harnessWithBootJob(t)
 	k.wantRuns("after the first start", "m1")
 	k.passing(5*time.Second, "m1", "m2")
 	k.depose()
@@ -665,7 +665,7 @@ func TestAJobRunsOnceForEachStartOfAMachineThatMatches(t *testing.T) {
 }
 
 func TestNoJobRunsForAStartWhileTheScheduleIsPaused(t *testing.T) {
-	k := started(t)
+	k := harnessWithBootJob(t)
 	k.apply(&orrerypb.Command{Body: setPaused(true, false)})
 	k.machine["m1"] = "two"
 	k.passing(2*time.Second, "m1", "m2")
@@ -681,7 +681,7 @@ func TestNoJobRunsForAStartWhileTheScheduleIsPaused(t *testing.T) {
 }
 
 func TestAMemberThatLeavesIsForgottenWithItsStart(t *testing.T) {
-	k := started(t)
+	k := harnessWithBootJob(t)
 	k.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Status: MemberLeft}})
 	k.passing(2*time.Second, "m2")
 	if _, _, noted := k.state.NewStarts(nil); !slices.Equal(noted, []string{"m2"}) {

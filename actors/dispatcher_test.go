@@ -12,7 +12,7 @@ import (
 )
 
 func TestLateOrDuplicateMessagesChangeNothing(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.trigger()
 	k.passing(2*time.Second, "m1")
 	k.forget()
@@ -26,7 +26,7 @@ func TestLateOrDuplicateMessagesChangeNothing(t *testing.T) {
 }
 
 func TestADeposedDispatcherForgetsEverything(t *testing.T) {
-	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	k.trigger()
 	k.held = true
 	k.finishes("m1", k.theRun("m1"), orrery.Result{Succeeded: true})
@@ -41,7 +41,7 @@ func TestADeposedDispatcherForgetsEverything(t *testing.T) {
 }
 
 func TestADispatcherTakesOverPagesOfAttempts(t *testing.T) {
-	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	var held []*orrerypb.HeldAttempt
 	for range pageSize + 10 {
 		k.give(k.heartbeatWithSlots("m1", 2*pageSize))
@@ -61,7 +61,7 @@ func TestADispatcherTakesOverPagesOfAttempts(t *testing.T) {
 	}
 }
 
-func (k *desk) heartbeatWithSlots(name string, slots uint32) *orrerypb.Heartbeat {
+func (k *dispatcherHarness) heartbeatWithSlots(name string, slots uint32) *orrerypb.Heartbeat {
 	h := k.heartbeat(name)
 	h.Slots = slots
 	return h
@@ -70,7 +70,7 @@ func (k *desk) heartbeatWithSlots(name string, slots uint32) *orrerypb.Heartbeat
 // RunAttempt carries everything that an attempt needs, including its parents' output. A new field
 // must get a value here.
 func TestRunAttemptSetsEveryField(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.defineShop("shop")
 	k.forget()
 	parents := []*orrerypb.Parent{{Job: "first", Execution: 6, Outcome: uint32(orrery.OutcomeFailed), Output: []byte("output")}}
@@ -97,7 +97,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 }
 
 func TestValuesThatDoNotFitEndTheAttemptUnsent(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.forget()
 	k.d.sendRun(&attempt{
 		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1",

@@ -20,7 +20,7 @@ func TestANewClusterIsRaisedBeforeItHasATime(t *testing.T) {
 		"one has failed":          {map[string]uint32{"s2": store.Version, "s3": store.Version, "s4": 0}, 2, 3 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newDesk(t)
+			k := newDispatcherHarness(t)
 			servers := []string{"s2", "s3", "s4"}
 			for _, name := range servers {
 				k.roster = append(k.roster, Member{Name: name, Incarnation: 1, Server: true})

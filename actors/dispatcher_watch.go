@@ -16,10 +16,10 @@ import (
 // watches is what the Dispatcher knows about triggers on files and brokers. Each member reports the
 // hash of its list in its heartbeats, and is sent the list when that differs.
 type watches struct {
-	all   []store.Watched
-	stale bool   // they must be read again
-	ref   uint64 // of the pending query
-	among string // the members that they were last handed out to, and the revision of the scopes
+	all         []store.Watched
+	stale       bool   // they must be read again
+	ref         uint64 // of the pending query
+	handedOutTo string // the members that the watches were last handed out to, and the revision of the scopes
 }
 
 // listeners is how many members listen to a broker, so that messages still arrive when one fails.
@@ -47,7 +47,7 @@ func (d *Dispatcher) checkWatches() {
 }
 
 func (d *Dispatcher) watchesRead(m WatchesRead) {
-	d.watches.all, d.watches.ref, d.watches.among = m.Watches, 0, ""
+	d.watches.all, d.watches.ref, d.watches.handedOutTo = m.Watches, 0, ""
 	d.handOutWatches()
 }
 
@@ -55,10 +55,10 @@ func (d *Dispatcher) watchesRead(m WatchesRead) {
 func (d *Dispatcher) handOutWatches() {
 	candidates := idle(d.candidates())
 	among := fmt.Sprint(candidates, d.catalog.Revision())
-	if among == d.watches.among {
+	if among == d.watches.handedOutTo {
 		return
 	}
-	d.watches.among = among
+	d.watches.handedOutTo = among
 	for _, c := range candidates {
 		d.members[c.Member].watches = &orrerypb.Watches{}
 	}
@@ -88,8 +88,8 @@ func confined(w store.Watched, c *orrery.Confinement) store.Watched {
 	return w
 }
 
-// reported handles what a heartbeat says about a member's resources, users and watches.
-func (d *Dispatcher) reported(m *member, h *orrerypb.Heartbeat) {
+// handleReport handles what a heartbeat says about a member's resources, users and watches.
+func (d *Dispatcher) handleReport(m *member, h *orrerypb.Heartbeat) {
 	if m.knowsParams = h.GetKnowsParams(); !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, h.GetWatchProblems()) || m.runAs != h.GetRunAs() {
 		m.resources, m.problems, m.runAs = h.GetResources(), h.GetWatchProblems(), h.GetRunAs()
 		d.env.Emit(MemberReported{m.name, m.resources, m.problems, m.runAs, !m.knowsParams})

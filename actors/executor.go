@@ -73,13 +73,13 @@ type ExecutorBoot struct {
 	Scoped bool              // as in the last ScopesChanged
 }
 
-// MaxLineage is how many incarnations a member should remember. An attempt of an older one that it has lost
-// is treated as another machine's, which only delays its retry.
+// MaxLineage is how many incarnations a member should remember. If the member has lost an attempt of an
+// older incarnation, that attempt is treated as another machine's, which only delays its retry.
 const MaxLineage = 32
 
-// overload is how many times its slots an Executor accepts before it refuses. The Dispatcher
-// respects the slots, but may briefly know too few attempts after a change of leader. More than
-// twice is a bug somewhere, which the machine must survive.
+// overload is the multiple of its capacity that an Executor accepts before it refuses. The
+// Dispatcher respects the capacity, but may briefly know too few attempts after a change of leader.
+// More than twice is a bug somewhere, which the machine must survive.
 const overload = 2
 
 // fastRetry is the factor by which a member retries faster if it asked for a session before the leader
@@ -105,8 +105,8 @@ const fastRetry = 10
 // Barred and acked fences are remembered until the leader's floor has passed them, so a late
 // copy of a RunAttempt never starts one again.
 //
-// None of this is on the member's disk. An attempt that was passed to the Supervisor is found
-// there by the next agent, with its result, or died with the machine. Any other never starts: the
+// None of this is on the member's disk. An attempt that was passed to the Supervisor is found there
+// by the next agent, with its result, or died with the machine. Any other attempt never starts: the
 // next agent has another incarnation, and refuses attempts assigned to this one.
 type Executor struct {
 	env  Env
@@ -116,11 +116,12 @@ type Executor struct {
 	term   uint64 // of the latest known leader
 	leader string // "": none heard of yet
 
-	session uint64        // 0: none granted by this leader
-	sent    time.Duration // when the heartbeat for the latest grant was sent, by leaseClock
-	until   time.Duration // end of the lease, by leaseClock
-	every   time.Duration // between heartbeats
-	seq     uint64        // of the latest heartbeat
+	session   uint64        // 0: none granted by this leader
+	grantedAt time.Duration // when the heartbeat for the latest grant was sent, by leaseClock
+	roundTrip time.Duration // from then until that grant arrived; at least 1
+	leaseEnd  time.Duration // end of the lease, by leaseClock
+	every     time.Duration // between heartbeats
+	seq       uint64        // of the latest heartbeat
 
 	clock       Clock         // the cluster's time
 	clockSet    uint64        // see ClockSet.Index
@@ -129,13 +130,15 @@ type Executor struct {
 	beats    uint64            // number of the current timer
 	watching uint64            // hash of the watches
 	problems map[string]string // of the Watcher
+	lag      lagMeter
 
 	draining bool
-	drained  uint64 // the first heartbeat that reported the drain; 0: none, or it was received
+	drainSeq uint64 // seq of the first heartbeat that reported the drain; 0: none, or it was granted
 	stopBeat func()
 
 	attempts map[orrery.Fence]*held
 	over     map[orrery.Fence]ending // not below floor
+	resends  resends                 // of results
 	floor    orrery.Fence            // lower fences that are not held are over
 }
 
@@ -165,6 +168,7 @@ func NewExecutor(env Env, _ store.Disk, sup Supervisor, boot ExecutorBoot) *Exec
 		stopBeat: func() {},
 		attempts: make(map[orrery.Fence]*held),
 		over:     make(map[orrery.Fence]ending),
+		resends:  make(resends),
 	}
 }
 
@@ -179,7 +183,10 @@ func (x *Executor) Receive(msg any) {
 		x.recover()
 		x.beat()
 	case beat:
+		x.lag.fired(x.env.Boot())
 		x.beat()
+	case resend:
+		x.resendResult(m)
 	case LeaderHeard:
 		x.follow(m.Term, m.Leader)
 	case *orrerypb.NotLeader:
@@ -232,9 +239,9 @@ func (x *Executor) Receive(msg any) {
 func (x *Executor) drain(yes bool) {
 	switch {
 	case !yes:
-		x.draining, x.drained = false, 0
+		x.draining, x.drainSeq = false, 0
 	case !x.draining:
-		x.draining, x.drained = true, x.seq+1
+		x.draining, x.drainSeq = true, x.seq+1
 	}
 }
 
@@ -244,6 +251,8 @@ func (x *Executor) stale(msg any) bool {
 	switch m := msg.(type) {
 	case beat:
 		return m.n != x.beats
+	case resend:
+		return x.resends.stale(m)
 	case LeaderHeard: // the Roster may correct the leader of a term
 		return m.Leader == "" || m.Term < x.term || m.Term == x.term && m.Leader == x.leader
 	case *orrerypb.NotLeader:
@@ -267,7 +276,7 @@ func (x *Executor) stale(msg any) bool {
 
 // superseded reports whether a later heartbeat was already granted.
 func (x *Executor) superseded(m *orrerypb.HeartbeatGranted) bool {
-	if time.Duration(m.GetSentNs()) >= x.sent {
+	if time.Duration(m.GetSentNs()) >= x.grantedAt {
 		return false
 	}
 	x.env.Emit(ProbeGrantOvertaken)
@@ -303,6 +312,7 @@ func (x *Executor) beat() {
 func (x *Executor) beatIn(d time.Duration) {
 	x.stopBeat()
 	x.beats++
+	x.lag.due = x.env.Boot() + d
 	x.stopBeat = x.env.After(d, beat{x.beats})
 }
 
@@ -315,7 +325,8 @@ func (x *Executor) heartbeat() {
 		Session:       x.session,
 		Seq:           x.seq,
 		SentNs:        int64(x.leaseClock()),
-		GrantedNs:     int64(x.sent),
+		GrantedNs:     int64(x.grantedAt),
+		RoundTripNs:   int64(x.roundTrip),
 		WallNs:        wire.Nanos(x.env.Now()),
 		Server:        x.boot.Server,
 		Slots:         uint32(x.boot.Slots),
@@ -330,6 +341,7 @@ func (x *Executor) heartbeat() {
 		WatchProblems: x.problems,
 		RunAs:         x.boot.RunAs,
 		AcceptsOffers: !x.boot.NoOffers,
+		Lags:          x.lag.lags,
 	}
 	if x.draining {
 		h.Executors = noExecutor
@@ -354,26 +366,28 @@ func (x *Executor) inventory() []*orrerypb.HeldAttempt {
 // order of arrival. A new session is confirmed immediately: until then, the leader does not know
 // that it is heard, and places nothing here.
 func (x *Executor) granted(m *orrerypb.HeartbeatGranted) {
-	x.sent = time.Duration(m.GetSentNs())
+	if sent := time.Duration(m.GetSentNs()); sent != x.grantedAt { // not a copy
+		x.grantedAt, x.roundTrip = sent, max(1, x.leaseClock()-sent)
+	}
 	if m.GetLostAfterNs() == 0 { // no lease: the leader only asks whether it is heard
 		x.beat()
 		return
 	}
 	opened := !x.hasLease()
 	x.session = m.GetSession()
-	x.until = x.sent + time.Duration(m.GetLostAfterNs()) - orrery.LeaseMargin
+	x.leaseEnd = x.grantedAt + time.Duration(m.GetLostAfterNs()) - orrery.LeaseMargin
 	if every := time.Duration(m.GetHeartbeatEveryNs()); every > 0 {
 		x.every = every
 	}
 	x.updateLease()
 	x.adoptTime(m)
-	x.raiseFloor(orrery.Fence(m.GetFenceFloor()))
+	x.advanceFloor(orrery.Fence(m.GetFenceFloor()))
 	if m.GetScoped() != x.boot.Scoped {
 		x.boot.Scoped = m.GetScoped()
 		x.env.Emit(ScopesChanged{x.boot.Scoped})
 	}
-	if x.drained > 0 && m.GetSeq() >= x.drained {
-		x.drained = 0
+	if x.drainSeq > 0 && m.GetSeq() >= x.drainSeq {
+		x.drainSeq = 0
 		x.env.Emit(Drained{})
 	}
 	if opened {
@@ -381,8 +395,8 @@ func (x *Executor) granted(m *orrerypb.HeartbeatGranted) {
 	}
 }
 
-// raiseFloor forgets the fences that the leader declares over.
-func (x *Executor) raiseFloor(floor orrery.Fence) {
+// advanceFloor forgets the fences that the leader declares over.
+func (x *Executor) advanceFloor(floor orrery.Fence) {
 	if floor > x.floor {
 		x.floor = floor
 		maps.DeleteFunc(x.over, func(f orrery.Fence, _ ending) bool { return f < floor })
@@ -399,7 +413,7 @@ func (x *Executor) leaseClock() time.Duration {
 
 // updateLease passes the end of the lease to the supervisor, by the boot-time clock.
 func (x *Executor) updateLease() {
-	until := x.until + x.env.Boot() - x.leaseClock()
+	until := x.leaseEnd + x.env.Boot() - x.leaseClock()
 	if x.env.Knob(KnobIgnoreLease) {
 		until += 1000 * time.Hour
 	}
@@ -407,7 +421,7 @@ func (x *Executor) updateLease() {
 }
 
 // hasLease reports whether there is an open session with the current leader.
-func (x *Executor) hasLease() bool { return x.session != 0 && x.leaseClock() < x.until }
+func (x *Executor) hasLease() bool { return x.session != 0 && x.leaseClock() < x.leaseEnd }
 
 // mayStart reports whether the session in m allows a start now.
 func (x *Executor) mayStart(m *orrerypb.RunAttempt) bool {
@@ -443,7 +457,8 @@ type ClockCompared struct {
 const minOffsetChange = 250 * time.Millisecond
 
 // adoptTime adopts the cluster's time from a grant. It is late by the grant's delay, which is less
-// than the round trip since the heartbeat. So a slow grant only counts if there was no other.
+// than the round trip since the heartbeat. So a slow grant only counts if the member has no valid
+// time from an earlier grant.
 func (x *Executor) adoptTime(m *orrerypb.HeartbeatGranted) {
 	took := x.leaseClock() - time.Duration(m.GetSentNs())
 	if m.GetTimeNs() == 0 || took > minOffsetChange && x.clock.Known() && x.clockSet == m.GetClockSet() {

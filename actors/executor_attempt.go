@@ -63,8 +63,8 @@ func (x *Executor) isOver(fence orrery.Fence) bool {
 	return remembered || fence < x.floor
 }
 
-// answerOver replies that a fence is over. Unless it is barred, the state once had its result, so
-// the leader only asks for it after an older state was restored.
+// answerOver replies that a fence is over. Unless the fence is barred, the state once had the
+// attempt's result, so the leader only asks again after an older state was restored.
 func (x *Executor) answerOver(ref *orrerypb.AttemptRef) {
 	x.env.Emit(ProbeFenceOver)
 	if how, remembered := x.over[orrery.Fence(ref.GetFence())]; remembered && how == barred {
@@ -88,8 +88,8 @@ func (x *Executor) canAccept(executor string) bool {
 	return x.boot.Slots == 0 || busy < overload*processCost*x.boot.Slots
 }
 
-// inScope reports whether the scope of an attempt admits this member. It did when the attempt was placed, but
-// the scope or the member's tags may have changed since.
+// inScope reports whether the scope of an attempt admits this member. The scope admitted it when the attempt
+// was placed, but the scope or the member's tags may have changed since.
 func (x *Executor) inScope(m *orrerypb.RunAttempt) bool {
 	if x.boot.NoParams || wire.ToConfinement(m.GetConfinement()).Admits(orrery.Candidate{Tags: x.boot.Tags, RunAs: x.boot.RunAs}) {
 		return true
@@ -181,6 +181,9 @@ func (x *Executor) processEnded(m ProcessEnded) {
 	h.ended, h.result = true, m.Result
 	x.env.Emit(AttemptEnded{id, m.Fence, h.run.GetJob(), m.Result})
 	x.reportDone(h)
+	if x.leader != x.env.Self() {
+		x.resends.begin(x.env, m.Fence)
+	}
 }
 
 // acknowledged forgets a result that is in the state. Only the fence is remembered.

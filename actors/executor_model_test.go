@@ -360,7 +360,7 @@ func TestNoNetworkMakesAnExecutorStartTwiceOrLoseAResult(t *testing.T) {
 	})
 }
 
-// rapid's draws are biased toward small values; these are uniform.
+// The draws are uniform, unlike rapid's, which are biased toward small values.
 func TestNoMachineMakesAnExecutorStartTwiceOrLoseAResult(t *testing.T) {
 	for seed := range uint64(500) {
 		if err := newPost(seeded(seed)).play(600); err != nil {

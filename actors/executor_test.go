@@ -12,8 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// bench is an Executor with its supervisor, and a leader played by the test.
-type bench struct {
+// executorHarness is an Executor with its supervisor, and a leader played by the test.
+type executorHarness struct {
 	*fakeEnv
 	t   *testing.T
 	sup *fakeSupervisor
@@ -22,36 +22,36 @@ type bench struct {
 
 const benchTerm, benchSession = 7, 70
 
-func newBench(t *testing.T) *bench {
+func newExecutorHarness(t *testing.T) *executorHarness {
 	env := newFakeEnv("m1")
-	b := &bench{fakeEnv: env, t: t, sup: newFakeSupervisor(env.Boot)}
+	b := &executorHarness{fakeEnv: env, t: t, sup: newFakeSupervisor(env.Boot)}
 	b.start(ExecutorBoot{Slots: 4, Executors: []string{"shell"}})
 	return b
 }
 
 // start starts an agent.
-func (b *bench) start(boot ExecutorBoot) {
+func (b *executorHarness) start(boot ExecutorBoot) {
 	b.x = NewExecutor(b.fakeEnv, nil, b.sup, boot)
 	b.actor = b.x
 	b.give(Start{})
 }
 
 // again restarts the agent, keeping its supervisor.
-func (b *bench) again() {
+func (b *executorHarness) again() {
 	b.sup.crash()
 	b.reboot()
 	b.start(ExecutorBoot{Slots: 4, Processes: b.sup.found()})
 }
 
 // lead makes a leader known and gives the member a session.
-func (b *bench) lead(term uint64) {
+func (b *executorHarness) lead(term uint64) {
 	b.give(LeaderHeard{term, "s1"})
 	h := b.lastHeartbeat()
 	b.give(grantFor(h, benchSession))
 	b.taken()
 }
 
-func (b *bench) lastHeartbeat() *orrerypb.Heartbeat {
+func (b *executorHarness) lastHeartbeat() *orrerypb.Heartbeat {
 	b.t.Helper()
 	beats := ofType[*orrerypb.Heartbeat](b.taken())
 	if len(beats) == 0 {
@@ -75,7 +75,7 @@ func runOf(fence uint64) *orrerypb.RunAttempt {
 }
 
 // supervised delivers what the supervisor has to say.
-func (b *bench) supervised() {
+func (b *executorHarness) supervised() {
 	for len(b.sup.answers) > 0 {
 		msg := b.sup.answers[0]
 		b.sup.answers = b.sup.answers[1:]
@@ -83,18 +83,18 @@ func (b *bench) supervised() {
 	}
 }
 
-func (b *bench) run(fence uint64) {
+func (b *executorHarness) run(fence uint64) {
 	b.give(runOf(fence))
 	b.supervised()
 }
 
 // ends lets a process end by itself.
-func (b *bench) ends(fence uint64, r orrery.Result) {
+func (b *executorHarness) ends(fence uint64, r orrery.Result) {
 	b.sup.end(b.sup.processes[orrery.Fence(fence)], r)
 	b.supervised()
 }
 
-func (b *bench) want(sent []sentMessage, msgs ...proto.Message) {
+func (b *executorHarness) want(sent []sentMessage, msgs ...proto.Message) {
 	b.t.Helper()
 	if len(sent) != len(msgs) {
 		b.t.Fatalf("sent %v, want %v", sent, msgs)
@@ -118,7 +118,7 @@ func doneOf(fence, incarnation uint64, r orrery.Result) *orrerypb.AttemptDone {
 	return &orrerypb.AttemptDone{Member: "m1", Incarnation: incarnation, Attempt: attemptRef(fence), Result: wire.FromResult(r)}
 }
 
-func (b *bench) wantBegun(n int) {
+func (b *executorHarness) wantBegun(n int) {
 	b.t.Helper()
 	if len(b.sup.every) != n {
 		b.t.Errorf("%d processes were begun, want %d", len(b.sup.every), n)
@@ -126,7 +126,7 @@ func (b *bench) wantBegun(n int) {
 }
 
 func TestAnExecutorAsksForASessionAsSoonAsALeaderIsHeardOf(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.pass(3 * time.Second)
 	if sent := b.taken(); len(sent) != 0 {
 		t.Fatalf("without a leader it sent %v", sent)
@@ -147,7 +147,7 @@ func TestAnExecutorAsksForASessionAsSoonAsALeaderIsHeardOf(t *testing.T) {
 }
 
 func TestAMemberWhoseLeaseRanOutAsksForASessionAgain(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.run(1)
 	b.pass(29 * time.Second)
@@ -162,7 +162,7 @@ func TestAMemberWhoseLeaseRanOutAsksForASessionAgain(t *testing.T) {
 }
 
 func TestALeaseCountsFromTheMembersOwnSendTime(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.give(LeaderHeard{benchTerm, "s1"})
 	h := b.lastHeartbeat()
 	b.sleep(5 * time.Second) // the grant is long on its way
@@ -173,7 +173,7 @@ func TestALeaseCountsFromTheMembersOwnSendTime(t *testing.T) {
 }
 
 func TestOfTwoGrantsTheOneForTheLaterHeartbeatCounts(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.pass(time.Second)
 	older := b.lastHeartbeat()
@@ -195,7 +195,7 @@ func TestGrantsThatAreNotForThisAgentAndLeaderChangeNothing(t *testing.T) {
 		"of a leader not heard yet": func(g *orrerypb.HeartbeatGranted) { g.Term++ },
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t)
+			b := newExecutorHarness(t)
 			b.incarnation = 5
 			b.lead(benchTerm)
 			until := b.sup.until
@@ -211,7 +211,7 @@ func TestGrantsThatAreNotForThisAgentAndLeaderChangeNothing(t *testing.T) {
 }
 
 func TestAnAttemptStartsOnceHoweverOftenItIsSent(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.give(runOf(1), runOf(1))
 	b.taken()
@@ -229,7 +229,7 @@ func TestAnAttemptStartsOnceHoweverOftenItIsSent(t *testing.T) {
 
 // A leader whose state predates the end of an attempt, after a restore, learns that it does not run.
 func TestAFenceThatIsOverIsRefused(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.run(1)
 	b.ends(1, orrery.Result{Succeeded: true})
@@ -248,7 +248,7 @@ func TestAFenceThatIsOverIsRefused(t *testing.T) {
 }
 
 func TestAFenceIsRememberedUntilTheFloorHasPassedIt(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.give(&orrerypb.CancelAttempt{Term: benchTerm, Attempt: attemptRef(3), Reason: "user"})
 	b.run(5)
@@ -267,16 +267,16 @@ func TestAFenceIsRememberedUntilTheFloorHasPassedIt(t *testing.T) {
 }
 
 func TestWithoutAnOpenSessionNothingStarts(t *testing.T) {
-	for name, prepare := range map[string]func(b *bench, m *orrerypb.RunAttempt){
-		"no session yet":                 func(b *bench, m *orrerypb.RunAttempt) { b.give(LeaderHeard{benchTerm + 1, "s2"}); m.Term++ },
-		"another session":                func(b *bench, m *orrerypb.RunAttempt) { m.Session++ },
-		"the leader before":              func(b *bench, m *orrerypb.RunAttempt) { m.Term-- },
-		"a leader not heard of":          func(b *bench, m *orrerypb.RunAttempt) { m.Term++ },
-		"the lease ran out":              func(b *bench, m *orrerypb.RunAttempt) { b.sleep(28 * time.Second) },
-		"the machine slept past its end": func(b *bench, m *orrerypb.RunAttempt) { b.sleep(time.Hour) },
+	for name, prepare := range map[string]func(b *executorHarness, m *orrerypb.RunAttempt){
+		"no session yet":                 func(b *executorHarness, m *orrerypb.RunAttempt) { b.give(LeaderHeard{benchTerm + 1, "s2"}); m.Term++ },
+		"another session":                func(b *executorHarness, m *orrerypb.RunAttempt) { m.Session++ },
+		"the leader before":              func(b *executorHarness, m *orrerypb.RunAttempt) { m.Term-- },
+		"a leader not heard of":          func(b *executorHarness, m *orrerypb.RunAttempt) { m.Term++ },
+		"the lease ran out":              func(b *executorHarness, m *orrerypb.RunAttempt) { b.sleep(28 * time.Second) },
+		"the machine slept past its end": func(b *executorHarness, m *orrerypb.RunAttempt) { b.sleep(time.Hour) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t)
+			b := newExecutorHarness(t)
 			b.lead(benchTerm)
 			m := runOf(1)
 			prepare(b, m)
@@ -289,7 +289,7 @@ func TestWithoutAnOpenSessionNothingStarts(t *testing.T) {
 }
 
 func TestAnAckWithoutAResultIsIgnored(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.run(1)
 	b.give(&orrerypb.AttemptDoneAck{Fence: 1}, &orrerypb.AttemptDoneAck{Fence: 2})
@@ -300,7 +300,7 @@ func TestAnAckWithoutAResultIsIgnored(t *testing.T) {
 }
 
 func TestACommandForAnotherIncarnationIsRefused(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.again()
 	b.lead(benchTerm)
 	b.give(runOf(1))
@@ -311,7 +311,7 @@ func TestACommandForAnotherIncarnationIsRefused(t *testing.T) {
 }
 
 func TestACancelThatOvertakesItsAttemptBarsIt(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.give(&orrerypb.CancelAttempt{Term: benchTerm, Attempt: attemptRef(1), Reason: "user"})
 	b.want(b.taken(), refusedOf(1, orrery.ReasonUser))
@@ -322,7 +322,7 @@ func TestACancelThatOvertakesItsAttemptBarsIt(t *testing.T) {
 
 // After a power loss the member cannot know whether the attempt ran, and must not say that it did not.
 func TestACancelForAnotherIncarnationDoesNotDenyTheStart(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	cancel := &orrerypb.CancelAttempt{Term: benchTerm, Attempt: attemptRef(1), Reason: "user", Incarnation: runOf(1).GetIncarnation() + 1}
 	for range 2 {
@@ -332,7 +332,7 @@ func TestACancelForAnotherIncarnationDoesNotDenyTheStart(t *testing.T) {
 }
 
 func TestACancelEndsTheProcessOnceAndForItsReason(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.run(1)
 	b.taken()
@@ -347,7 +347,7 @@ func TestACancelEndsTheProcessOnceAndForItsReason(t *testing.T) {
 }
 
 func TestAResultIsRepeatedUntilAcknowledged(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.run(1)
 	b.taken()
@@ -355,9 +355,9 @@ func TestAResultIsRepeatedUntilAcknowledged(t *testing.T) {
 	b.sup.end(b.sup.processes[1], result)
 	b.supervised()
 	b.want(b.taken(), doneOf(1, 1, result))
-	for range 3 {
+	for _, want := range []int{earlyTries + 1, 1, 1} {
 		b.pass(time.Second)
-		if got := ofType[*orrerypb.AttemptDone](b.taken()); len(got) != 1 || !proto.Equal(got[0], doneOf(1, 1, result)) {
+		if got := ofType[*orrerypb.AttemptDone](b.taken()); len(got) != want || !proto.Equal(got[0], doneOf(1, 1, result)) {
 			t.Fatalf("a heartbeat later it received %v", got)
 		}
 	}
@@ -372,7 +372,7 @@ func TestAResultIsRepeatedUntilAcknowledged(t *testing.T) {
 }
 
 func TestANewLeaderGetsAllResultsImmediately(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.run(1)
 	b.run(2)
@@ -391,7 +391,7 @@ func TestANewLeaderGetsAllResultsImmediately(t *testing.T) {
 }
 
 func TestAProcessOutlivesItsAgent(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.run(1)
 	b.run(2)
@@ -404,22 +404,22 @@ func TestAProcessOutlivesItsAgent(t *testing.T) {
 	b.want(b.taken(), s)
 	b.wantBegun(2)
 	b.pass(time.Second)
-	if done := ofType[*orrerypb.AttemptDone](b.taken()); len(done) != 1 || !proto.Equal(done[0], doneOf(1, 2, orrery.Result{Succeeded: true})) {
+	if done := ofType[*orrerypb.AttemptDone](b.taken()); len(done) != earlyTries+1 || !proto.Equal(done[0], doneOf(1, 2, orrery.Result{Succeeded: true})) {
 		t.Errorf("it received %v", done)
 	}
 }
 
 func TestAnExecutorRefusesWhatItCannotDo(t *testing.T) {
-	for name, prepare := range map[string]func(b *bench, m *orrerypb.RunAttempt){
-		"a kind that it does not offer": func(b *bench, m *orrerypb.RunAttempt) { m.Executor = "kafka" },
-		"more than twice its slots": func(b *bench, m *orrerypb.RunAttempt) {
+	for name, prepare := range map[string]func(b *executorHarness, m *orrerypb.RunAttempt){
+		"a kind that it does not offer": func(b *executorHarness, m *orrerypb.RunAttempt) { m.Executor = "kafka" },
+		"more than twice its slots": func(b *executorHarness, m *orrerypb.RunAttempt) {
 			for fence := range uint64(8) {
 				b.run(fence + 2)
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t)
+			b := newExecutorHarness(t)
 			b.lead(benchTerm)
 			m := runOf(1)
 			prepare(b, m)
@@ -431,7 +431,7 @@ func TestAnExecutorRefusesWhatItCannotDo(t *testing.T) {
 }
 
 func TestAnEditChangesWhetherTheLeaseEndsAProcess(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	m := runOf(1)
 	m.Restartable = false
@@ -454,7 +454,7 @@ func TestAnEditChangesWhetherTheLeaseEndsAProcess(t *testing.T) {
 }
 
 func TestStaleHeartbeatTimersAreIgnored(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	for range 3 {
 		b.fire(b.spent[0])
@@ -468,7 +468,7 @@ func TestStaleHeartbeatTimersAreIgnored(t *testing.T) {
 }
 
 func TestALateProcessOfThePreviousAgentIsEnded(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.again()
 	b.lead(benchTerm)
 	b.sup.Start(StartProcess{Run: runOf(1), Leased: true}) // what the former agent had handed over
@@ -479,7 +479,7 @@ func TestALateProcessOfThePreviousAgentIsEnded(t *testing.T) {
 }
 
 func TestAnUnexpectedMessageIsABug(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	defer func() {
 		if recover() == nil {
 			t.Error("it was taken")
@@ -490,7 +490,7 @@ func TestAnUnexpectedMessageIsABug(t *testing.T) {
 
 // TestTheLeaderOfATermCanBeCorrected: the log may name the leader before for a new term.
 func TestTheLeaderOfATermCanBeCorrected(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.taken()
 	b.give(LeaderHeard{benchTerm + 1, "s1"}, LeaderHeard{benchTerm + 1, ""}, LeaderHeard{benchTerm + 1, "s2"}, LeaderHeard{benchTerm + 1, "s2"})
@@ -510,7 +510,7 @@ func TestTheLeaderOfATermCanBeCorrected(t *testing.T) {
 }
 
 func TestALeaderThatHasNotTakenOverIsSoonAskedAgain(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.give(LeaderHeard{benchTerm, "s1"})
 	h := b.lastHeartbeat()
 	b.give(&orrerypb.NotLeader{Term: benchTerm})
@@ -529,7 +529,7 @@ func TestALeaderThatHasNotTakenOverIsSoonAskedAgain(t *testing.T) {
 }
 
 func TestADrainingMemberOffersNothingAndFinishesItsAttempts(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.give(Drain{})
 	if h := b.lastHeartbeat(); !slices.Equal(h.GetExecutors(), noExecutor) || h.GetSession() != benchSession {
@@ -540,7 +540,7 @@ func TestADrainingMemberOffersNothingAndFinishesItsAttempts(t *testing.T) {
 }
 
 func TestAMemberOffersOtherExecutors(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.give(Offer{Executors: []string{"nats"}})
 	if h := b.lastHeartbeat(); !slices.Equal(h.GetExecutors(), []string{"nats"}) || h.GetSession() != benchSession {
@@ -555,7 +555,7 @@ func TestAMemberOffersOtherExecutors(t *testing.T) {
 }
 
 func TestAMemberHasDrainedWhenTheLeaderKnows(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	before := &orrerypb.Heartbeat{Term: benchTerm, Incarnation: b.Incarnation(), Seq: 1}
 	b.give(Drain{})
@@ -584,7 +584,7 @@ func TestAMemberHasDrainedWhenTheLeaderKnows(t *testing.T) {
 }
 
 func TestUndoingADrainOffersAllExecutors(t *testing.T) {
-	b := newBench(t)
+	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.give(Drain{})
 	b.give(Drain{Undo: true})

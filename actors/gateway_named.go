@@ -70,8 +70,8 @@ func (e jobEdit) decide() (d orrery.Decision, heldBy string) {
 	return d, window.Pause
 }
 
-// keepsDue reports whether an edit leaves the due times that it would settle undecided, because the job
-// is in a pause and they are also those of its next version.
+// keepsDue reports whether an edit leaves the job's past due times undecided instead of settling them.
+// That is so if a pause holds the job and the next version has the same schedule.
 func (e jobEdit) keepsDue(job orrery.Job, settled orrery.Decision) bool {
 	if settled.Skipped.Pause == "" || job.Disabled || !e.Job.SameSchedule(job) {
 		return false

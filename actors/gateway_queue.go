@@ -7,9 +7,9 @@ import (
 )
 
 // writeQueues serializes the writes of each job at the leader. Each write is computed from the
-// current job, so of several concurrent ones only one succeeds, and all others are read,
-// computed and proposed again. Over a slow network, a hundred clients of one job could block
-// everything else.
+// current job, so of several concurrent writes only one succeeds, and all others are read, computed
+// and proposed again. Over a slow network, a hundred clients of one job could block everything
+// else.
 //
 // It maps a job's name to its queue: the write in progress, then the waiting ones in order of
 // arrival. The newest goes next: under overload, clients soon abandon the oldest requests, so
@@ -17,7 +17,8 @@ import (
 type writeQueues map[string][]*clientRequest
 
 // contended returns the job for which a write competes with others. Bookings and named definitions do not
-// compete, but may wait for the state's version: they get a queue for their copies, so that only one waits.
+// compete, but may wait for the state's version. Each such request gets a queue of its own, so that only
+// one of its copies waits.
 func contended(r *orrerypb.Request) (job string, yes bool) {
 	switch b := r.GetBody().(type) {
 	case *orrerypb.Request_PutJob:

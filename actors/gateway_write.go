@@ -177,7 +177,8 @@ func (g *Gateway) jobRead(m JobRead) {
 	g.propose(r, command, edit.at)
 }
 
-// refuse rejects a write for what was read, unless it repeats one that was done before that changed.
+// refuse rejects a write because of the job that was read. If the same request has succeeded before,
+// it returns that answer instead: the job may have changed since.
 func (g *Gateway) refuse(r *clientRequest, m JobRead, err error) {
 	if m.Done != nil {
 		g.decided(r, &orrerypb.Response{Answer: m.Done})
@@ -320,13 +321,13 @@ func versionWanted(r *orrerypb.Request) bool {
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
 	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_CancelBooking,
-		*orrerypb.Request_Repair, *orrerypb.Request_Note, *orrerypb.Request_WriteToken:
+		*orrerypb.Request_Repair, *orrerypb.Request_Release, *orrerypb.Request_Note, *orrerypb.Request_WriteToken:
 		return true
 	}
 	return false
 }
 
-// versionRead computes the command for such a write.
+// versionRead computes the command for a write that depends on the state's version.
 func (g *Gateway) versionRead(m VersionRead) {
 	r := g.writeFor(m.Ref)
 	if r == nil {
@@ -355,6 +356,9 @@ func (g *Gateway) versionRead(m VersionRead) {
 	case *orrerypb.Request_Repair:
 		command.Body = &orrerypb.Command_Repair{Repair: b.Repair}
 		err = cmp.Or(g.checkRaised(command, m.Version), orrery.CheckResults(b.Repair.GetResults()))
+	case *orrerypb.Request_Release:
+		command.Body = &orrerypb.Command_Release{Release: b.Release}
+		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_CancelBackfill:
 		command.Body = &orrerypb.Command_CancelBackfill{CancelBackfill: b.CancelBackfill}
 		err = g.checkRaised(command, m.Version)

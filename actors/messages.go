@@ -29,12 +29,15 @@ type LeadershipGained struct {
 	// LostAfter, or its larger value when the member's lease was granted.
 	Silence time.Duration
 
-	Lined, Watches bool // see [store.State.Pending]
+	Lined, Watches bool // executions are in line for resources; there are watches. See [store.State.Pending]
+	Holds          bool // see [store.State.HasHolds]
 
-	Dropped []*orrerypb.DroppedWrite // see [store.State.DroppedWrites]
+	// Report has the [store.State.DroppedWrites] for the command that raises the version; nil: there are none. A list here
+	// would keep programs from comparing two messages.
+	Report *orrerypb.RaiseVersion
 }
 
-// LeadershipLost makes them discard everything they know. From the Store.
+// LeadershipLost makes the actors of a leader discard everything they know. From the Store.
 type LeadershipLost struct{ Term uint64 }
 
 // ClockHeard passes the cluster's time from a grant to a server's Store. From the Executor.
@@ -131,7 +134,7 @@ type DueItem struct {
 	Key       uint64 // spreads the choice of members evenly
 }
 
-// BackoffElapsed: a slot's next attempt is due. From the Scheduler to the Dispatcher.
+// BackoffElapsed reports that a slot's next attempt is due. From the Scheduler to the Dispatcher.
 type BackoffElapsed struct {
 	Term      uint64
 	Execution orrery.ExecutionID
@@ -146,7 +149,7 @@ type LeaderHeard struct {
 	Leader string
 }
 
-// WatchesHeard gives the Watcher all that its member is to watch. From the Executor, when it changes.
+// WatchesHeard gives the Watcher all triggers that its member must watch. From the Executor, when the list changes.
 type WatchesHeard struct{ Watches []*orrerypb.WatchedTrigger }
 
 // WatchProblems tells the Executor what the Watcher cannot do, for its heartbeats. The map must not be modified.
@@ -185,79 +188,6 @@ type RosterRead struct {
 	Led     string
 }
 
-// Membership is the interface to gossip, which reports MemberChanged to the Roster.
-//
-// It may consider a dead member alive for seconds, or a live one suspect or failed; give different
-// members different updates in a different order; deliver stale updates after newer ones;
-// temporarily lose tags; and report a new incarnation of a member without ever having reported
-// its failure.
-type Membership interface {
-	SetTags(tags map[string]string)
-	Leave()
-}
-
-// Supervisor is the interface to the processes of a member. They belong to a separate process
-// that outlives the agent: they continue when the agent crashes, is paused or upgraded; a power
-// loss ends them. Answers are messages to the Executor. Package supervisortest tests this contract.
-//
-// It may:
-//   - take any time, fail to start a process, or end one at any moment;
-//   - find that a process ignores TERM;
-//   - not report a Start before the agent crashes, and still know the process afterwards;
-//   - lose calls together with the agent that made them;
-//   - apply SetLease before earlier calls;
-//   - deliver ProcessEnded again after each boot, until Forget.
-//
-// It never:
-//   - starts an earlier agent's process after a new agent has booted, unless ProcessFound named it;
-//   - starts a fence twice;
-//   - lets a leased process outlive the lease;
-//   - reports an end while the process runs, or a different result than before;
-//   - loses a reported result before Forget, even in a power loss, as long as its disk works.
-//
-// Except for Start, calls for an unknown fence have no effect, even if it is started later.
-type Supervisor interface {
-	// Start starts a process. It never starts a known fence again, but may repeat its answer.
-	Start(StartProcess)
-	// End sends TERM, and KILL after the process's grace. The first reason counts. An ended
-	// process keeps its result.
-	End(fence orrery.Fence, reason orrery.Reason)
-	// SetLease sets the time, by the boot-time clock, by which all leased processes must have
-	// ended. TERM is sent earlier, by each process's grace; from then on, no leased process
-	// begins. The latest call counts, whether its time is earlier or later, and holds without
-	// an agent too. Before the first one, and after a power loss, there is no lease.
-	SetLease(until time.Duration)
-	// SetLeased changes whether the lease ends a process.
-	SetLeased(fence orrery.Fence, leased bool)
-	// Forget drops the record of an ended process. It ignores a running one.
-	Forget(fence orrery.Fence)
-}
-
-// StartProcess describes a process to run.
-type StartProcess struct {
-	Run     *orrerypb.RunAttempt // command, identity, limits; must not be modified
-	Leased  bool                 // ended when the lease runs out
-	Timeout time.Duration        // 0: none
-	Grace   time.Duration        // between TERM and KILL
-}
-
-// ProcessStarted and ProcessEnded are the Supervisor's answers. Result.Reason says what ended
-// it: exit, timeout, cut_off, the reason given to End, or start_failed, with the exit code 127
-// of a shell. Result.Output is the tail of its output.
-type ProcessStarted struct{ Fence orrery.Fence }
-
-type ProcessEnded struct {
-	Fence  orrery.Fence
-	Result orrery.Result
-}
-
-// ProcessFound is a process that the Supervisor held when the agent booted. All are passed to
-// the Executor's constructor.
-type ProcessFound struct {
-	Run   *orrerypb.RunAttempt
-	Ended *orrery.Result // nil: it runs
-}
-
 // The Store answers queries from the actors of its member. Records in answers are shared and
 // must not be modified.
 
@@ -285,7 +215,7 @@ type DueRead struct {
 
 	Walk *store.Walk // jobs to examine because a calendar or pause has changed; nil: none
 
-	Booked []store.BookedJob // NextDue includes the next of these
+	Booked []store.BookedJob // jobs with due bookings; NextDue covers bookings too
 }
 
 // ReadNextDues requests the next due times of a page of jobs, by uid, after a given one. The
@@ -325,7 +255,7 @@ type ReadOpen struct {
 	Ref     uint64
 	After   orrery.ExecutionID
 	Limit   int
-	Lined   bool // instead, those that wait for resources
+	Lined   bool // instead, the executions that are in line for resources; see [store.State.Lined]
 }
 
 type OpenRead struct {
@@ -432,7 +362,7 @@ type ReadJob struct {
 	Ref     uint64
 	Name    string
 	UUID    string           // its hash, instead of Name
-	Author  *orrerypb.Author // a job that it may not read does not exist; nil: all do
+	Author  *orrerypb.Author // a job that it may not read counts as missing; nil: it reads all
 	Request string           // id of the write that asks; "": none
 }
 
@@ -522,7 +452,7 @@ func Kinds() []any {
 		comparerWake{}, ChooseState{}, Rebuilt{}, Compared{}, (*orrerypb.AskHash)(nil), (*orrerypb.HashKnown)(nil),
 
 		// Their timers.
-		beat{}, chainWake{}, collected{}, dispatcherTick{}, finishTurn{}, offerTimer{}, gatewayAgain{}, gatewayOverdue{}, janitorWake{}, notifierWake{},
+		beat{}, chainWake{}, collected{}, dispatcherTick{}, finishTurn{}, pausesTurn{}, offerTimer{}, resend{}, gatewayAgain{}, gatewayOverdue{}, janitorWake{}, notifierWake{},
 		proposeOverdue{}, rosterAsk{}, schedulerWake{},
 
 		// From their ports.
@@ -541,6 +471,6 @@ func Kinds() []any {
 		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, NotificationDropped{},
 
 		// Handlers of proposals.
-		assignsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{}, markProposed{},
+		assignsProposed{}, holdsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{}, markProposed{},
 	}, watcherKinds()...)
 }

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// maxNotices bounds the concurrent notifications. A host gets no more of them than remain
-	// free, and an address no more than remain free for its host, so slow receivers never block
-	// the others.
+	// maxNotices bounds the concurrent notifications. A host gets no more notifications at once than
+	// remain free overall, and an address no more than remain free for its host. So slow receivers
+	// never block the others.
 	maxNotices = 64
 
 	// noticePage is how many rows one query reads.
@@ -35,9 +35,9 @@ const (
 	// must not grow forever because a receiver is gone.
 	noticeKept = 24 * time.Hour
 
-	// startKept is how long a notification is retried once there is a newer one about the same
-	// execution, such as that of its end, which waits for it. It allows six tries.
-	startKept = time.Minute
+	// supersededKept is how long a notification is retried while a newer one about the same execution waits
+	// for it, as the end waits for the start. It allows six tries.
+	supersededKept = time.Minute
 
 	// drainPause is how long the Notifier waits to repeat an unconfirmed Drained.
 	drainPause = time.Second
@@ -87,8 +87,8 @@ type notifierWake struct{}
 // Each receiver is notified of an execution in order: missed, started, slow, ended. A notification is
 // held until the previous one is delivered or given up. Receivers do not wait for each other.
 //
-// Each leadership reads every row once, by id: the cost of a new one does not depend on how
-// many wait for a receiver that is gone.
+// Each leadership reads every row once, by id: the cost of a new row does not depend on how many
+// wait for a receiver that is gone.
 type Notifier struct {
 	env  Env
 	port Notify
@@ -309,7 +309,7 @@ func (n *Notifier) hold(next *notice) bool {
 		return false
 	}
 	previous.next, next.step = next, noticeHeld
-	if last := next.from + startKept; previous.step == noticeWaiting && previous.from > last {
+	if last := next.from + supersededKept; previous.step == noticeWaiting && previous.from > last {
 		previous.from = last
 		heap.Init(&n.waiting)
 	}
@@ -430,7 +430,7 @@ func (n *Notifier) answered(m NotifyDone) {
 func (n *Notifier) failed(notice *notice, m NotifyDone) {
 	left := noticeKept - n.clock.now().Sub(wire.Time(notice.row.GetAtNs()))
 	if next := notice.next; next != nil {
-		left = min(left, next.from+startKept-n.env.Boot())
+		left = min(left, next.from+supersededKept-n.env.Boot())
 	}
 	if m.Final || notice.gone || left <= 0 {
 		n.env.Emit(NotificationDropped{Notification: notice.row, Err: m.Err})
@@ -467,8 +467,7 @@ func (n *Notifier) freeLanes(notice *notice) {
 	}
 }
 
-// unpark retries the given number of notices parked in the lanes of another. Dropped ones do
-// not count.
+// unpark retries count notices that are parked in each lane of a notice that is gone. Dropped notices do not count.
 func (n *Notifier) unpark(gone *notice, count int) {
 	for _, name := range gone.lanes {
 		lane := n.lanes[name]

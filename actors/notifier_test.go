@@ -79,7 +79,7 @@ func (w *notifierWorld) addRow(kind string, execution uint64, host string) {
 func (w *notifierWorld) forgive() {
 	for _, dropped := range ofAny[NotificationDropped](w.env.emitted) {
 		end, over := w.ended[dropped.Notification.GetExecution()]
-		if dropped.Notification.GetKind() == store.NotificationBefore && over && w.env.boot-end >= startKept {
+		if dropped.Notification.GetKind() == store.NotificationBefore && over && w.env.boot-end >= supersededKept {
 			w.had[dropped.Notification.GetId()] = true
 		}
 	}
@@ -428,11 +428,11 @@ func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 				answer(w)
 			}
 			w.env.pass(time.Second)
-			if w.work(); w.env.boot > reported+startKept+noticeTimeout+time.Second {
+			if w.work(); w.env.boot > reported+supersededKept+noticeTimeout+time.Second {
 				t.Fatalf("%s: after %v the end is not notified", name, w.env.boot-reported)
 			}
 		}
-		if w.broken != "" || w.env.boot < reported+startKept {
+		if w.broken != "" || w.env.boot < reported+supersededKept {
 			t.Errorf("%s: after %v the end is notified; %s", name, w.env.boot-reported, w.broken)
 		}
 	}

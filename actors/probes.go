@@ -32,6 +32,7 @@ const (
 	ProbeKeptMember       Probe = "dispatcher-kept-member"
 	ProbeKeptSeveral      Probe = "dispatcher-kept-several"
 	ProbeMemberPaused     Probe = "dispatcher-member-paused"
+	ProbeMemberAwaited    Probe = "dispatcher-member-awaited"
 	ProbeMemberSilent     Probe = "dispatcher-member-silent"
 	ProbeMemberDeaf       Probe = "dispatcher-member-deaf"
 	ProbeOrphan           Probe = "dispatcher-orphan"
@@ -50,6 +51,9 @@ const (
 	ProbeCheckOverdue     Probe = "dispatcher-check-overdue"
 	ProbeCheckFailed      Probe = "dispatcher-check-failed"
 	ProbeTickLate         Probe = "dispatcher-tick-late"
+	ProbeLeaderLags       Probe = "dispatcher-leader-lags"
+	ProbeLeaderLinksPoor  Probe = "dispatcher-leader-links-poor"
+	ProbeLeaderCutOff     Probe = "dispatcher-leader-cut-off"
 	ProbeClockOff         Probe = "dispatcher-clock-off"
 	ProbeRestartableAfter Probe = "dispatcher-restartable-edited"
 
@@ -150,8 +154,12 @@ var Probes = orrery.Probes{
 	{Name: string(ProbeKeptMember), Component: "Dispatcher", Marks: "a member's room is kept for a run that needs more"},
 	{Name: string(ProbeKeptSeveral), Component: "Dispatcher", Marks: "several things are kept for a run that has waited an hour"},
 	{Name: string(ProbeMemberPaused), Component: "Dispatcher", Marks: "a member gets no work because it is in a pause"},
+	{Name: string(ProbeMemberAwaited), Component: "Dispatcher", Marks: "a member was silent for lost_after, and an attempt with on_lost wait stays open"},
 	{Name: string(ProbeMemberSilent), Component: "Dispatcher", Marks: "a member was silent for lost_after, and one of its attempts is declared lost"},
 	{Name: string(ProbeOrphan), Component: "Dispatcher", Marks: "another machine took the name of a member that may still run an attempt"},
+	{Name: string(ProbeLeaderLags), Component: "Dispatcher", Marks: "the leader hands over because it lags and a majority of the servers does not"},
+	{Name: string(ProbeLeaderLinksPoor), Component: "Dispatcher", Marks: "the leader hands over because nearly all its links lose or delay frames"},
+	{Name: string(ProbeLeaderCutOff), Component: "Dispatcher", Marks: "the leader hands over because it cannot talk to most of the workers that are alive"},
 	{Name: string(ProbeOfferUnanswered), Component: "Dispatcher", Marks: "a member did not answer an offer, and gets no work until it does"},
 	{Name: string(ProbeMemberDeaf), Component: "Dispatcher", Marks: "a member sends heartbeats but receives no grants"},
 	{Name: string(ProbeMemberRestarted), Component: "Dispatcher", Marks: "a member came back and knows nothing of an attempt"},

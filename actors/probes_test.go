@@ -106,7 +106,7 @@ func probesInCode(t *testing.T) (constants map[string]string, used map[string]bo
 
 func TestALeaseIgnoresTheWallClock(t *testing.T) {
 	for knob, starts := range map[string]int{"": 0, KnobLeaseByWallClock: 1} {
-		b := newBench(t)
+		b := newExecutorHarness(t)
 		b.knobs[knob] = knob != ""
 		b.lead(benchTerm)
 		b.wall = b.wall.Add(-time.Hour)

@@ -40,7 +40,7 @@ type proposeOverdue struct{ seq uint64 }
 // commands were computed.
 //
 //	           ┌─other term, queue full──────────────────────────────▶ refused
-//	Propose ───┼─▶ queued ──slot is free─▶ in flight ──Applied───────▶ applied
+//	Propose ───┼─▶ queued ──under limit──▶ in flight ──Applied───────▶ applied
 //	           │     └─LeadershipLost, overdue─▶ refused
 //	           │                             ├─ProposalFailed────────▶ refused or unknown
 //	           │                             └─LeadershipLost, overdue─▶ unknown

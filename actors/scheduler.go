@@ -48,7 +48,7 @@ const (
 	// knobEarlyBy is how early KnobFireEarly fires.
 	knobEarlyBy = time.Minute
 
-	// lateWake is the delay of a timer that is reported: more than that of a busy leader.
+	// lateWake is how late a timer must be to be reported: later than on a busy leader.
 	lateWake = time.Second
 )
 
@@ -78,7 +78,7 @@ type schedulerWake struct{ turn uint64 }
 // reads again; when nothing is due, it waits for the next due time.
 //
 // If its zone data differ from the last leader's, it first updates all next due times; see
-// maxMoved. For calendars and pauses, see scheduler_named.go.
+// scheduler_zones.go. For calendars and pauses, see scheduler_named.go.
 //
 //	idle ──LeadershipGained──▶ reading ──something due──▶ firing
 //	  ▲                         ▲   │ ▲                     │
@@ -92,27 +92,27 @@ type schedulerWake struct{ turn uint64 }
 type Scheduler struct {
 	env Env
 
-	step     schedulerStep
-	term     uint64
-	clock    leaderClock
-	clockSet uint64 // index of the clock's last step
-	catalog  *store.Catalog
-	turn     uint64        // grows with each step; other replies and timers are stale
-	stop     func()        // the timer; only while waiting
-	wakeAt   time.Duration // by Boot; only while waiting
-	firedAt  time.Duration // by Boot; the last FireDue
-	pausing  bool          // the wait is for the next FireDue; nothing ends it early
-	more     bool          // more was due than fit into the last FireDue
+	step      schedulerStep
+	term      uint64
+	clock     leaderClock
+	clockSet  uint64 // index of the clock's last step
+	catalog   *store.Catalog
+	turn      uint64        // grows with each step; other replies and timers are stale
+	stop      func()        // the timer; only while waiting
+	wakeAt    time.Duration // by Boot; only while waiting
+	firedAt   time.Duration // by Boot; the last FireDue
+	throttled bool          // the wait is for the next FireDue; nothing ends it early
+	more      bool          // more was due than fit into the last FireDue
 
-	ahead     time.Duration // how far a due time may be decided ahead without being undecided again
-	zoneSet   uint64        // the zone setting for which the next two fields hold
-	followed  orrery.UID    // next due times of jobs up to this one match the zone data
-	following orrery.UID    // likewise, once the pending MoveDue is applied; 0: all do
+	maxAhead    time.Duration // a decided due time that is further in the future than this becomes undecided again
+	zoneSet     uint64        // the zone setting for which the next two fields hold
+	updatedUID  orrery.UID    // next due times of jobs up to this one match the zone data
+	updatingUID orrery.UID    // likewise, once the pending MoveDue is applied; 0: all do
 
 	handled  map[timerKey]time.Duration // by Boot; timers that were handled but were still in the state
 	fired    map[orrery.UID]jobHead     // the decisions in the last FireDue
 	deferred map[orrery.UID]deferredJob // jobs that are skipped for a while
-	led      bool                       // it has led before; only for KnobChronos511
+	hasLed   bool                       // it has led before; only for KnobChronos511
 }
 
 type schedulerStep uint8
@@ -211,16 +211,16 @@ func (s *Scheduler) lead(m LeadershipGained) {
 	s.reset()
 	s.term, s.clock, s.clockSet = m.Term, newLeaderClock(s.env, m), m.ClockSet
 	s.deferred = make(map[orrery.UID]deferredJob)
-	if s.led && s.env.Knob(KnobChronos511) {
+	if s.hasLed && s.env.Knob(KnobChronos511) {
 		return
 	}
-	s.led = true
+	s.hasLed = true
 	s.read()
 }
 
 func (s *Scheduler) reset() {
 	s.enter(schedulerIdle)
-	s.term, s.handled, s.fired, s.deferred, s.followed, s.catalog = 0, nil, nil, nil, 0, nil
+	s.term, s.handled, s.fired, s.deferred, s.updatedUID, s.catalog = 0, nil, nil, nil, 0, nil
 }
 
 // enter begins a step.
@@ -229,13 +229,13 @@ func (s *Scheduler) enter(step schedulerStep) {
 		s.stop()
 		s.stop = nil
 	}
-	s.step, s.pausing = step, false
+	s.step, s.throttled = step, false
 	s.turn++
 }
 
 // wake ends a wait. In other steps the state is read again anyway.
 func (s *Scheduler) wake() {
-	if s.step == schedulerWaiting && !s.pausing {
+	if s.step == schedulerWaiting && !s.throttled {
 		s.read()
 	}
 }
@@ -254,7 +254,7 @@ func (s *Scheduler) read() {
 func (s *Scheduler) readAfter(at time.Duration) {
 	if left := at - s.env.Boot(); left > 0 && !s.more {
 		s.wait(left)
-		s.pausing = true
+		s.throttled = true
 		return
 	}
 	s.read()
@@ -276,10 +276,10 @@ func (s *Scheduler) decide(m DueRead) {
 	s.handleTimers(m.Timers)
 	if m.OtherZones {
 		if m.ZoneSet != s.zoneSet {
-			s.zoneSet, s.followed = m.ZoneSet, 0
+			s.zoneSet, s.updatedUID = m.ZoneSet, 0
 		}
-		s.ahead = m.Config.MisfireAfter
-		s.readNext(s.followed)
+		s.maxAhead = m.Config.MisfireAfter
+		s.readNext(s.updatedUID)
 		return
 	}
 	var items []DueItem
@@ -329,7 +329,7 @@ func (s *Scheduler) decided(m Proposed) {
 	switch {
 	case fate == FateApplied && s.step == schedulerFollowing:
 		if s.catalog == nil || tookEffect(m) { // or the page is read again, with the new catalog
-			s.followed = s.following
+			s.updatedUID = s.updatingUID
 		}
 		s.read()
 	case s.catalog != nil && orrery.Code(m.Answer.GetCode()) == orrery.Internal:
@@ -396,9 +396,9 @@ func (s *Scheduler) handleTimer(t store.Timer) {
 			Term: s.term, Execution: t.Execution, Slot: t.Slot, N: t.N,
 		})
 	case store.TimerStartDeadline:
-		s.cancel(t.Execution, orrery.ReasonStartDeadline)
+		s.cancel(t, orrery.ReasonStartDeadline)
 	case store.TimerDeadline:
-		s.cancel(t.Execution, orrery.ReasonDeadline)
+		s.cancel(t, orrery.ReasonDeadline)
 	case store.TimerFinishBy:
 		s.propose(&orrerypb.Command{Body: &orrerypb.Command_CheckFinish{CheckFinish: t.Verdict}})
 	case store.TimerSlow:
@@ -408,10 +408,10 @@ func (s *Scheduler) handleTimer(t store.Timer) {
 	}
 }
 
-// cancel requests the end of an execution.
-func (s *Scheduler) cancel(execution orrery.ExecutionID, reason orrery.Reason) {
+// cancel requests the end of the execution of a timer.
+func (s *Scheduler) cancel(t store.Timer, reason orrery.Reason) {
 	s.env.Emit(ProbeDeadlinePassed)
-	s.propose(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(execution), Reason: string(reason)}}})
+	s.propose(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(t.Execution), Reason: string(reason), Revision: uint32(t.N)}}})
 }
 
 // propose submits a command, such as the action for a timer. The outcome is ignored: while its reason
@@ -427,8 +427,8 @@ func (s *Scheduler) proposeStep(command *orrerypb.Command, at time.Time) {
 	s.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: SchedulerName, Ref: s.turn, Term: s.term, Command: command})
 }
 
-// due decides the jobs whose next due time has come, up to one entry's worth. moves are for those
-// that a calendar moves or a pause holds instead.
+// due decides the jobs whose next due time has come, up to one entry's worth. moves are for the
+// jobs that a calendar moves or a pause holds instead.
 func (s *Scheduler) due(m DueRead) (items []DueItem, moves []*orrerypb.MovedDue) {
 	fires, now := 0, s.now()
 	pauses := s.jobPauses(m.Jobs, now)

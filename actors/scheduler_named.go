@@ -32,7 +32,7 @@ func (s *Scheduler) catalogChanged(catalog *store.Catalog) {
 		}
 	}
 	s.catalog = catalog
-	clear(s.fired) // Apply refuses them if they are still pending
+	clear(s.fired) // Apply refuses these decisions if they are still pending
 	s.wake()
 }
 
@@ -44,8 +44,8 @@ func (s *Scheduler) timeline(def *store.Definition, head time.Time, state *orrer
 	return s.catalog.Timeline(def, state)
 }
 
-// movedTo returns the item that moves the head of a job. Even if that stays, the job is released from
-// its pause and marked as up to date.
+// movedTo returns the item that moves the head of a job. Even if the head does not change, the job is
+// released from its pause and marked as up to date.
 func movedTo(def *store.Definition, head, next time.Time) *orrerypb.MovedDue {
 	return &orrerypb.MovedDue{Uid: def.Record.GetUid(), Version: def.Record.GetVersion(), DueNs: wire.Nanos(head), NextNs: wire.Nanos(next)}
 }
@@ -93,8 +93,9 @@ func (s *Scheduler) allPausedFor(config orrery.ClusterConfig) time.Duration {
 	return 0
 }
 
-// heldBy makes an item hold its job for the pause in force that ends last. A window that follows is not
-// included: the job must be released when this one changes, and only its own pause does that.
+// heldBy makes an item hold its job for the pause in force that ends last. A later window is not
+// included: the job must be released when its window changes, and only the pause that holds the job
+// does that.
 func heldBy(pauses orrery.Pauses, now time.Time, item *orrerypb.MovedDue) *orrerypb.MovedDue {
 	for _, pause := range pauses {
 		if window, ok := pause.Window(now); ok && window.Contains(now) && endOf(window) > item.PausedUntilNs {

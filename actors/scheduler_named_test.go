@@ -15,21 +15,21 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// A week is a cell without faults that lives through days. It starts on Monday 2 March 2026 at 12:00.
-type week struct {
-	*cell
+// A weekHarness is a harness without faults that lives through days. It starts on Monday 2 March 2026 at 12:00.
+type weekHarness struct {
+	*serverHarness
 	t       testing.TB
-	stepped time.Duration // the cluster's time minus that of the cell
+	stepped time.Duration // the cluster's time minus that of the harness
 	seen    int           // effects
 }
 
-func newWeek(t testing.TB, knobs ...string) *week {
-	w := &week{cell: newCell(seeded(1), knobs...), t: t}
+func newWeekHarness(t testing.TB, knobs ...string) *weekHarness {
+	w := &weekHarness{serverHarness: newServerHarness(seeded(1), knobs...), t: t}
 	w.raise()
 	w.log.lead()
 	w.drain()
 	t.Cleanup(func() {
-		if err := w.state.CheckInvariants(); err != nil || w.broken != nil && w.state.Meta().GetClockSet() == 0 { // the cell knows no steps
+		if err := w.state.CheckInvariants(); err != nil || w.broken != nil && w.state.Meta().GetClockSet() == 0 { // the harness knows no steps
 			t.Error(err, w.broken)
 		}
 		_ = w.state.Close()
@@ -46,13 +46,13 @@ func march(text string) time.Time {
 	return at
 }
 
-func (w *week) drain() {
+func (w *weekHarness) drain() {
 	for w.step() || w.log.commit() {
 	}
 }
 
 // until lets time pass from timer to timer.
-func (w *week) until(text string) {
+func (w *weekHarness) until(text string) {
 	for w.drain(); ; w.drain() {
 		left := march(text).Sub(w.now()) - w.stepped
 		if left <= 0 {
@@ -68,7 +68,7 @@ func (w *week) until(text string) {
 }
 
 // try makes a request, and returns its answer without letting time pass.
-func (w *week) try(request *orrerypb.Request) *orrerypb.Answer {
+func (w *weekHarness) try(request *orrerypb.Request) *orrerypb.Answer {
 	w.t.Helper()
 	ref := w.ask("m1", request)
 	if w.drain(); w.answer(ref) == nil {
@@ -77,7 +77,7 @@ func (w *week) try(request *orrerypb.Request) *orrerypb.Answer {
 	return w.answer(ref)
 }
 
-func (w *week) do(requests ...*orrerypb.Request) {
+func (w *weekHarness) do(requests ...*orrerypb.Request) {
 	w.t.Helper()
 	for _, request := range requests {
 		if answer := w.try(request); answer.GetCode() != "" {
@@ -87,7 +87,7 @@ func (w *week) do(requests ...*orrerypb.Request) {
 }
 
 // stepClock steps the cluster's time.
-func (w *week) stepClock(by time.Duration) {
+func (w *weekHarness) stepClock(by time.Duration) {
 	w.post(Address{"m1", ProposerName}, Propose{ReplyTo: DispatcherName, Term: w.log.term, Command: &orrerypb.Command{
 		AtNs: w.now().Add(w.stepped).UnixNano(),
 		Body: &orrerypb.Command_SetClock{SetClock: &orrerypb.SetClock{ByNs: int64(by), ClockSet: w.state.Meta().GetClockSet()}},
@@ -97,7 +97,7 @@ func (w *week) stepClock(by time.Duration) {
 }
 
 // want compares what became of due times since the last call.
-func (w *week) want(lines ...string) {
+func (w *weekHarness) want(lines ...string) {
 	w.t.Helper()
 	var got []string
 	day := func(ns int64) string { return wire.Time(ns).Format("2 15:04") }
@@ -118,7 +118,7 @@ func (w *week) want(lines ...string) {
 	}
 }
 
-func (w *week) count(kind string) (n int) {
+func (w *weekHarness) count(kind string) (n int) {
 	for _, e := range w.effects {
 		if e.Kind == kind {
 			n++
@@ -161,14 +161,14 @@ func workdays(name, schedule string) *orrerypb.Job {
 }
 
 func TestAnEditNeverFiresWhatItExcluded(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putHolidays(4), putJob(workdays("a", "0 8 * * *")), putHolidays(3))
 	w.until("5 12:00")
 	w.want("a 4 08:00", "a 5 08:00")
 }
 
 func TestNothingPastRunsBecauseOfAnEdit(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putHolidays(3, 4), putJob(workdays("a", "0 8,16 * * *")))
 	w.until("4 12:00")
 	w.do(putHolidays())
@@ -178,7 +178,7 @@ func TestNothingPastRunsBecauseOfAnEdit(t *testing.T) {
 
 // A job that is days behind gets each version of the calendar for the time in which that was current.
 func TestDueTimesBeforeAnEditStay(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putHolidays(4), putJob(workdays("a", "0 8 * * *")), pause(true))
 	w.until("5 12:00")
 	w.do(putHolidays(3, 5, 6))
@@ -188,7 +188,7 @@ func TestDueTimesBeforeAnEditStay(t *testing.T) {
 }
 
 func TestAJobWithoutAFreeDayWakesWithAnEdit(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	job := workdays("a", "0 8 * * *")
 	job.Days = &orrerypb.Days{Only: []string{"holidays"}}
 	w.do(putHolidays(3), putJob(job))
@@ -200,7 +200,7 @@ func TestAJobWithoutAFreeDayWakesWithAnEdit(t *testing.T) {
 
 func TestEditsSurviveAStepBackOfTheClock(t *testing.T) {
 	t.Run("made while it was ahead", func(t *testing.T) {
-		w := newWeek(t)
+		w := newWeekHarness(t)
 		w.do(putHolidays(), putJob(workdays("a", "0 8 * * *")))
 		w.stepClock(48 * time.Hour)
 		w.do(putHolidays(3))
@@ -210,7 +210,7 @@ func TestEditsSurviveAStepBackOfTheClock(t *testing.T) {
 		w.want("a 5 08:00") // the third is a holiday, and the fourth has fired early
 	})
 	t.Run("of a job that was written while it was ahead", func(t *testing.T) {
-		w := newWeek(t)
+		w := newWeekHarness(t)
 		w.do(putHolidays())
 		w.stepClock(10 * time.Hour)
 		w.do(putJob(workdays("a", "0 8 * * *")))
@@ -222,9 +222,9 @@ func TestEditsSurviveAStepBackOfTheClock(t *testing.T) {
 }
 
 // crowd writes more jobs on the calendar than three pages of a walk hold.
-func (w *week) crowd(schedule string) { w.putMany("crowd", 3*walkPage+1, schedule) }
+func (w *weekHarness) crowd(schedule string) { w.putMany("crowd", 3*walkPage+1, schedule) }
 
-func (w *week) putMany(prefix string, n int, schedule string) {
+func (w *weekHarness) putMany(prefix string, n int, schedule string) {
 	list := &orrerypb.WriteJobsRequest{}
 	for i := range n {
 		list.Puts = append(list.Puts, &orrerypb.PutJobRequest{Job: workdays(fmt.Sprint(prefix, i), schedule)})
@@ -233,7 +233,7 @@ func (w *week) putMany(prefix string, n int, schedule string) {
 }
 
 // begin makes a request, and stops once its entry is applied: no page of its walk is.
-func (w *week) begin(request *orrerypb.Request) {
+func (w *weekHarness) begin(request *orrerypb.Request) {
 	w.ask("m1", request)
 	for range 2 {
 		for w.step() {
@@ -245,7 +245,7 @@ func (w *week) begin(request *orrerypb.Request) {
 }
 
 func TestOthersFireDuringAWalk(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putHolidays())
 	w.crowd("0 8 * * *")
 	w.do(putJob(shell("other", "1 12 * * *")), putJob(workdays("last", "1 12 * * *")))
@@ -261,7 +261,7 @@ func TestOthersFireDuringAWalk(t *testing.T) {
 }
 
 func TestAWalkContinuesUnderANewLeader(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putHolidays(3))
 	w.crowd("0 8 * * *")
 	w.begin(putHolidays())
@@ -276,7 +276,7 @@ func TestAWalkContinuesUnderANewLeader(t *testing.T) {
 }
 
 func TestAWriteDoesNotWaitForTheWalk(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putHolidays())
 	w.crowd("0 8 9 * *")
 	w.do(putJob(workdays("last", "1 12 * * *")))
@@ -288,7 +288,7 @@ func TestAWriteDoesNotWaitForTheWalk(t *testing.T) {
 }
 
 func TestACalendarMustExistWhileItIsUsed(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	days := orrery.Days{Except: []string{"holidays"}}
 	list := writeJobs("fine")
 	list.GetWriteJobs().Puts[1].Job = workdays("a", "@daily")
@@ -325,7 +325,7 @@ func TestDueTimesOfAPauseFollowMissed(t *testing.T) {
 	} {
 		for _, jobs := range [][]string{{"a"}, nil} {
 			t.Run(fmt.Sprint(missed, jobs), func(t *testing.T) {
-				w, p := newWeek(t), afternoon(missed)
+				w, p := newWeekHarness(t), afternoon(missed)
 				p.Jobs = jobs
 				w.do(putJob(shell("a", "@hourly")), putPause(p))
 				w.until("2 16:29")
@@ -341,7 +341,7 @@ func TestDueTimesOfAPauseFollowMissed(t *testing.T) {
 }
 
 func TestAPauseAppliesWithoutALeader(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putJob(shell("a", "0 15 * * *")), putJob(shell("b", "0 15 * * *")), putPause(afternoon(orrery.MissedSkip)))
 	w.log.lose()
 	w.until("2 20:00")
@@ -353,7 +353,7 @@ func TestAPauseAppliesWithoutALeader(t *testing.T) {
 // Ending a pause early does not run everything at once unless that is chosen, loses no later run, and
 // changes nothing about its next window.
 func TestResumingChoosesWhatRuns(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	p := orrery.Pause{Name: "p", Schedule: "30 13 * * *", For: 3 * time.Hour, Jobs: []string{"a*"}, Missed: orrery.MissedAll}
 	w.do(putJob(shell("a", "0 14-16 * * *")), putPause(p))
 	w.until("2 15:30")
@@ -381,7 +381,7 @@ func TestAChangeOfAPauseReleasesItsJobs(t *testing.T) {
 		"its zone":     {daily, zone, "a 2 14:00 at 2 14:30"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, job := newWeek(t), shell("a", "0 14,15 * * *")
+			w, job := newWeekHarness(t), shell("a", "0 14,15 * * *")
 			job.Timezone = "UTC"
 			w.do(putHolidays(), putJob(job), putPause(test.pause))
 			w.until("2 14:30")
@@ -393,7 +393,7 @@ func TestAChangeOfAPauseReleasesItsJobs(t *testing.T) {
 }
 
 func TestEndingAPauseBetweenTwoWindowsReleasesItsJobs(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	second := orrery.Pause{Name: "second", Schedule: "0,20 14 * * *", For: 5 * time.Minute, Jobs: []string{"a"}}
 	first := orrery.Pause{Name: "first", Until: march("2 14:20"), Jobs: []string{"a"}}
 	w.do(putJob(shell("a", "0 14 * * *")), putPause(first), putPause(second))
@@ -415,7 +415,7 @@ func TestEditingAPausedJob(t *testing.T) {
 		"deleted":               {&orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: "a"}}}, skipped},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWeek(t)
+			w := newWeekHarness(t)
 			w.do(putJob(shell("a", "0 14,15 * * *")), putPause(afternoon(orrery.MissedAll)))
 			w.until("2 15:30")
 			w.do(test.edit)
@@ -426,7 +426,7 @@ func TestEditingAPausedJob(t *testing.T) {
 }
 
 func TestEndedPausesAreKeptForAWeek(t *testing.T) {
-	w := newWeek(t)
+	w := newWeekHarness(t)
 	w.do(putPause(afternoon(orrery.MissedSkip)), putPause(orrery.Pause{Name: "monthly", Schedule: "@monthly", For: time.Hour}))
 	for _, test := range []struct {
 		at   string
@@ -441,7 +441,7 @@ func TestEndedPausesAreKeptForAWeek(t *testing.T) {
 // editRun edits a calendar, a pause and their jobs under faults and long gaps. The jobs catch up
 // everything, so exactly those due times must fire that the calendar of their time allowed.
 func editRun(draw func(int) int, n int, knobs ...string) error {
-	c := newCell(draw, knobs...)
+	c := newServerHarness(draw, knobs...)
 	defer c.state.Close()
 	c.raise()
 	c.must(putHolidays())
@@ -481,7 +481,7 @@ func editRun(draw func(int) int, n int, knobs ...string) error {
 	return c.broken
 }
 
-func (c *cell) checkCalendar(jobs []string) {
+func (c *serverHarness) checkCalendar(jobs []string) {
 	view := c.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListNamed{ListNamed: &orrerypb.ListNamedRequest{Former: true}}}).Named[0]
 	versions := append([]*orrerypb.NamedRecord{view.Record}, view.Former...)
 	for due := fakeEpoch.Add(4 * time.Hour); due.Before(c.now().Add(-time.Second)); due = due.Add(4 * time.Hour) {
@@ -511,7 +511,7 @@ func TestBrokenRulesOfCalendarsAndPausesAreNoticed(t *testing.T) {
 	}
 	for knob, want := range map[string]string{KnobFireInPause: "a 2 14:00", KnobPauseRunsAll: "a 2 14:00 at 2 16:30"} {
 		t.Run(knob, func(t *testing.T) {
-			w := newWeek(t, knob)
+			w := newWeekHarness(t, knob)
 			w.do(putJob(shell("a", "0 14 * * *")), putPause(afternoon(orrery.MissedSkip)))
 			w.until("2 17:00")
 			w.want(want)
@@ -522,7 +522,7 @@ func TestBrokenRulesOfCalendarsAndPausesAreNoticed(t *testing.T) {
 // BenchmarkCalendarEdit edits a calendar so that each of 100,000 jobs moves. A step is one message of
 // one actor, during which others wait for it; the goal is 10 ms.
 func BenchmarkCalendarEdit(b *testing.B) {
-	w := &week{cell: newCell(seeded(1)), t: b}
+	w := &weekHarness{serverHarness: newServerHarness(seeded(1)), t: b}
 	defer w.state.Close()
 	w.raise()
 	w.log.lead()

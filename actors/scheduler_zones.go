@@ -29,12 +29,12 @@ func (s *Scheduler) follow(m NextDuesRead) {
 	var moved []*orrerypb.MovedDue
 	now := s.clock.now()
 	for _, job := range m.Jobs {
-		paused, early := job.State.GetPausedBy() != "", job.Last.Sub(now) > s.ahead // its pause may end at another time; Apply notes early runs
+		paused, early := job.State.GetPausedBy() != "", job.Last.Sub(now) > s.maxAhead // its pause may end at another time; Apply notes early runs
 		if next := s.movedDue(job, now); !next.Equal(job.Head) || paused || early {
 			moved = append(moved, movedTo(job.Definition, job.Head, next))
 		}
 	}
-	s.following = m.Last
+	s.updatingUID = m.Last
 	if len(moved) == 0 && m.Last != 0 {
 		s.readNext(m.Last)
 		return
@@ -54,16 +54,16 @@ func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
 	switch {
 	case schedule == nil:
 		return head
-	case job.Last.Sub(now) > s.ahead:
+	case job.Last.Sub(now) > s.maxAhead:
 		s.env.Emit(ProbeClockBarredDues)
 		return s.firstUnfired(job, now)
-	case head.IsZero(), head.After(now) && written.Sub(now) > s.ahead: // it was written by a clock that was ahead
+	case head.IsZero(), head.After(now) && written.Sub(now) > s.maxAhead: // it was written by a clock that was ahead
 		return job.Schedule.Reaching(now).Next(later(now, job.Last))
 	}
 	return schedule.Follow(head, job.Last, written, job.Moved)
 }
 
-// maxPassed is how many due times that have fired a head passes at once. Apply passes over the rest as they come.
+// maxPassed is how many fired due times a head passes over at once. Apply passes over the rest as they come.
 const maxPassed = 64
 
 // firstUnfired returns a job's first due time after now that has not fired yet.

@@ -82,7 +82,7 @@ func TestInvalidSecretsAreRefused(t *testing.T) {
 
 // An attempt gets the current values of its job's secrets, and of no others.
 func TestAnAttemptGetsCurrentSecrets(t *testing.T) {
-	k := working(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	admin := &orrerypb.Author{Who: "eve", Admin: true}
 	set := func(name, sealed string, forAdmins bool) {
 		a := k.apply(&orrerypb.Command{Author: admin, Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{Name: name, Sealed: []byte(sealed), Admin: forAdmins}}})

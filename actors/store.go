@@ -53,10 +53,10 @@ type Store struct {
 	active []string // actors that were notified of the leadership
 	clock  Clock
 
-	diverged bool
-	leader   string              // according to the log
-	declined uint64              // the term in which the log leads, but the actors do not; 0: none
-	asked    []*orrerypb.AskHash // for entries that are not applied yet
+	diverged      bool
+	leader        string              // according to the log
+	declined      uint64              // the term in which the log leads, but the actors do not; 0: none
+	hashQuestions []*orrerypb.AskHash // for entries that are not applied yet
 
 	snapshot      *store.Snapshot // being read by the log; nil: none
 	snapshotID    uint64
@@ -114,7 +114,7 @@ func (s *Store) stale(msg any) bool {
 		return s.snapshot == nil || m.ID != s.snapshotID
 	case store.LeadershipLost:
 		return m.Term != s.term && m.Term != s.declined
-	case ClockHeard: // a leader has its own time, and one from before a step is wrong
+	case ClockHeard: // a leader has its own time, and a time from before a step is wrong
 		return s.term != 0 || m.Index != s.state.Meta().GetClockSet()
 	case SetClock:
 		return s.term == 0 || m.Term != s.term
@@ -129,7 +129,7 @@ func (s *Store) apply(m store.Committed) {
 	entry := s.decode(m)
 	s.emitProbes(m, entry)
 	catalog, stamped := s.state.Catalog(), s.state.Meta().GetLastAtNs()
-	answers, events := s.state.Apply(m.Index, m.Term, s.planted(entry))
+	answers, events := s.state.Apply(m.Index, m.Term, s.withPlantedBug(entry))
 	s.noteHash()
 	s.log.Applied(m.Index)
 	s.publishCatalog(catalog, s.active)
@@ -261,7 +261,10 @@ func (s *Store) activate(names []string) {
 		Version:  meta.GetVersion(),
 	}
 	gained.Lined, gained.Watches = s.state.Pending()
-	gained.Dropped = s.state.DroppedWrites()
+	gained.Holds = s.state.HasHolds()
+	if dropped := s.state.DroppedWrites(); len(dropped) > 0 {
+		gained.Report = &orrerypb.RaiseVersion{Dropped: dropped}
+	}
 	gained.Silence = s.state.Silence(later(gained.Wall, gained.LastAt))
 	for _, name := range names {
 		s.env.Send(Address{Actor: name}, gained)
@@ -270,7 +273,7 @@ func (s *Store) activate(names []string) {
 	s.active = leaderActors[:len(s.active)+len(names)]
 }
 
-// publishCatalog sends the catalog to those of the actors that use it, unless it is the one they know.
+// publishCatalog sends the catalog to the named actors that use it, unless it equals known.
 func (s *Store) publishCatalog(known *store.Catalog, names []string) {
 	for _, name := range names {
 		if catalog := s.state.Catalog(); catalog != known && (name == SchedulerName || name == DispatcherName) {
@@ -336,6 +339,8 @@ var interests = map[string][]string{
 	store.EventExecutionCreated:    {SchedulerName}, // its deadlines
 	store.EventBackoffSet:          {SchedulerName},
 	store.EventExecutionReady:      {DispatcherName},
+	store.EventHeld:                {DispatcherName, SchedulerName}, // its timers have a new revision
+	store.EventHoldEnded:           {SchedulerName},                 // its deadline
 	store.EventLeftLine:            {DispatcherName},
 	store.EventExecutionClosed:     {DispatcherName, NotifierName},
 	store.EventCancelling:          {DispatcherName},

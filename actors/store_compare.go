@@ -18,16 +18,16 @@ func (s *Store) readHash(asked *orrerypb.AskHash) {
 		s.sendHash(asked)
 		return
 	}
-	s.asked = slices.DeleteFunc(s.asked, func(a *orrerypb.AskHash) bool { return a.GetMember() == asked.GetMember() })
-	if s.asked = append(s.asked, asked); len(s.asked) > maxAsked {
-		s.asked = slices.Delete(s.asked, 0, 1)
+	s.hashQuestions = slices.DeleteFunc(s.hashQuestions, func(a *orrerypb.AskHash) bool { return a.GetMember() == asked.GetMember() })
+	if s.hashQuestions = append(s.hashQuestions, asked); len(s.hashQuestions) > maxAsked {
+		s.hashQuestions = slices.Delete(s.hashQuestions, 0, 1)
 	}
 }
 
 // noteHash remembers the hash of a new state, and answers the questions that waited for it.
 func (s *Store) noteHash() {
 	s.state.NoteHash()
-	s.asked = slices.DeleteFunc(s.asked, func(a *orrerypb.AskHash) bool {
+	s.hashQuestions = slices.DeleteFunc(s.hashQuestions, func(a *orrerypb.AskHash) bool {
 		reached := a.GetIndex() <= s.state.Index()
 		if reached {
 			s.sendHash(a)
@@ -48,8 +48,9 @@ func (s *Store) sendHash(asked *orrerypb.AskHash) {
 	s.env.Send(Address{Actor: ComparerName}, read)
 }
 
-// setDiverged ends or resumes the use of the state. Actors are never active twice in one term, so a
-// server that has declined one hands it over in any case, unless there is no other server.
+// setDiverged ends or resumes the use of the state. Actors are never active twice in one term. So a
+// server that has declined a term hands the leadership over even if its state agrees again, unless
+// there is no other server.
 func (s *Store) setDiverged(diverged bool) {
 	s.diverged = diverged
 	switch term := s.term; {
@@ -76,8 +77,8 @@ func (s *Store) respond(r *orrerypb.Request) *orrerypb.Response {
 	return s.state.Answer(r)
 }
 
-// planted returns an entry as this server applies it: unchanged, except with KnobSkipWrite.
-func (s *Store) planted(e *orrerypb.Entry) *orrerypb.Entry {
+// withPlantedBug returns an entry as this server applies it: unchanged, except with KnobSkipWrite.
+func (s *Store) withPlantedBug(e *orrerypb.Entry) *orrerypb.Entry {
 	skips := func(c *orrerypb.Command) bool {
 		name := c.GetPutJob().GetJob().GetName()
 		return name != "" && (name == "skipped-by-"+s.env.Self() || name == "skipped-by-leader" && s.term != 0) && s.env.Knob(KnobSkipWrite)

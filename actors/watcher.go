@@ -275,7 +275,7 @@ func (a *Watcher) book(w *watch, r *orrerypb.BookRequest) {
 func (a *Watcher) answered(w *watch, answer *orrerypb.Answer) {
 	a.endTurn(w)
 	code, refusal := orrery.Code(answer.GetCode()), ""
-	if code != "" && code != orrery.Unavailable && code != orrery.Unknown { // those pass by themselves
+	if code != "" && code != orrery.Unavailable && code != orrery.Unknown { // these codes are temporary
 		refusal = answer.GetText()
 	}
 	if w.folder != nil {

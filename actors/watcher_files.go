@@ -20,12 +20,12 @@ const (
 	// scanOverdue is when a scan without an answer is reported: its drive probably hangs.
 	scanOverdue = time.Minute
 
-	// maxHidden bounds what is remembered while scans keep failing.
-	maxHidden = 100_000
+	// maxRemembered bounds what is remembered while scans keep failing.
+	maxRemembered = 100_000
 
-	// MaxSourceAge is the age at which a file no longer starts a run, and where a new subscription
-	// begins at the earliest: the key of an older one may be forgotten. The hour allows for clocks
-	// that differ.
+	// MaxSourceAge is the age at which a file or message no longer starts a run, since its key may be
+	// forgotten by then. A new subscription begins no further back. The hour allows for clocks that
+	// differ.
 	MaxSourceAge = orrery.BookingKept - time.Hour
 )
 
@@ -58,7 +58,7 @@ type folder struct {
 	next     int           // the file that is being booked
 	problem  string        // of the last scan
 
-	hidden map[string]seenFile // by path: what was seen since the last whole scan; nil: the last one was whole
+	remembered map[string]seenFile // by path: the files seen since the last complete scan; nil: the last scan was complete
 }
 
 type seenFile struct {
@@ -102,18 +102,18 @@ func (a *Watcher) scanned(w *watch, m Scanned) {
 	a.bookNextFile(w)
 }
 
-// update replaces the list of files. Those with the same size and time keep their state, also across a scan that is
-// not whole: on a drive that fails often, nothing would ever settle.
+// update replaces the list of files. Files with the same size and time keep their state, also across an incomplete
+// scan. Otherwise no file would ever settle on a drive that fails often.
 func (f *folder) update(files []File, whole bool, boot time.Duration, now time.Time) {
-	known := f.hidden
+	known := f.remembered
 	if known == nil {
 		known = make(map[string]seenFile, len(f.files))
 	}
 	for _, s := range f.files {
 		known[s.Path] = s
 	}
-	if f.files, f.hidden = make([]seenFile, len(files)), nil; !whole && len(known) <= maxHidden {
-		f.hidden = known
+	if f.files, f.remembered = make([]seenFile, len(files)), nil; !whole && len(known) <= maxRemembered {
+		f.remembered = known
 	}
 	for i, file := range files {
 		s, found := known[file.Path]
@@ -151,11 +151,12 @@ func (a *Watcher) bookNextFile(w *watch) {
 // Members that share a folder compute the same key, unless each runs the job.
 func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 	identity := fmt.Appendf(nil, "%s\x00%d\x00%d", file.Path, file.Size, file.Modified.UnixNano())
-	if w.spec.GetEachMember() {
-		identity = fmt.Appendf(identity, "\x00%s", a.env.Self())
-	}
 	if a.env.Knob(KnobFileKeyOfIncarnation) {
 		identity = fmt.Appendf(identity, "\x00%d", a.env.Incarnation())
+	}
+	key, otherKey := fileKey(identity), fileKey(fmt.Appendf(identity, "\x00%s", a.env.Self()))
+	if w.spec.GetEachMember() {
+		key, otherKey = otherKey, key
 	}
 	body, _ := json.Marshal(map[string]any{"path": file.Path, "size": file.Size}) // cannot fail
 	values, err := wire.ToParams(w.spec.GetParams()).Extract(body)
@@ -163,10 +164,12 @@ func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 	if err != nil {
 		given = orrery.Unfit(err)
 	}
-	r := w.request(fmt.Sprintf("file-%.16x", sha256.Sum256(identity)), file.Path, given)
-	r.Member = a.env.Self()
+	r := w.request(key, file.Path, given)
+	r.Member, r.OtherKey = a.env.Self(), otherKey
 	return r
 }
+
+func fileKey(identity []byte) string { return fmt.Sprintf("file-%.16x", sha256.Sum256(identity)) }
 
 // fileAnswered continues with the next file. After a failure, the next scan finds this one again.
 func (a *Watcher) fileAnswered(w *watch, booked bool, refusal string) {

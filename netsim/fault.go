@@ -162,6 +162,13 @@ func (n *Net) Connected(from, to string) bool {
 	return n.IsUp(from) && n.IsUp(to) && n.link(pair{n.index[from], n.index[to]}).cuts == 0
 }
 
+// Narrowed reports whether [Net.Narrow] applies to the link between two endpoints.
+func (n *Net) Narrowed(from, to string) bool {
+	i, knownFrom := n.index[from]
+	j, knownTo := n.index[to]
+	return knownFrom && knownTo && n.link(pair{i, j}).thins > 0
+}
+
 func (n *Net) begin(f *fault, links []Link) {
 	if slices.Contains(n.Faults(), f.name) {
 		panic(fmt.Sprintf("netsim: fault %q is already active: end it first or use another name", f.name))

@@ -147,7 +147,7 @@ var sameWord = cmpopts.EquateEmpty()
 // anyTime is any instant except the Unix epoch, which the wire reads as none.
 var anyTime = rapid.Custom(func(t *rapid.T) time.Time { return Time(rapid.Int64().Draw(t, "ns")) })
 
-// counts that travel in 32 bits
+// anySlot draws counts that travel in 32 bits.
 var anySlot = rapid.IntRange(0, math.MaxUint32)
 
 func anyWord[T any]() *rapid.Generator[T] {

@@ -35,12 +35,14 @@ type modelAgent struct {
 	gossip      *gossip.Node
 	state       *store.State      // servers only
 	newest      map[string]uint64 // the latest known incarnation of each member
+	stalled     map[string]*lane  // see streamStalled
 }
 
 func newModelAgent(m *member, d *disk.Disk, p *Process, release uint32, incarnation uint64) *modelAgent {
-	l := &modelAgent{member: m, disk: d, release: release, incarnation: incarnation, lane: p.lane}
+	l := &modelAgent{member: m, disk: d, release: release, incarnation: incarnation, lane: p.lane, stalled: map[string]*lane{}}
 	l.lane.onPanic = func(p panicked) { l.fail("agent", p) }
 	l.host = newHost(l)
+	l.lane.actorsTurn = l.host.stepAny
 	return l
 }
 
@@ -261,7 +263,31 @@ func (l *modelAgent) send(to actors.Address, msg any) {
 	if err != nil {
 		panic(fmt.Sprintf("sim: %T to %v: %v", msg, to, err))
 	}
-	l.member.world.transmit(l.member.name, to.Member, frameActor, l.member.world.trace.nameOf(msg), body, netsim.Frame{})
+	w := l.member.world
+	if l.streamStalled(to.Member, frameOverhead+len(body)) {
+		w.drop(netsim.Frame{From: l.member.name, To: to.Member}, w.trace.nameOf(msg), "behind a frame that is too large", w.current)
+		return
+	}
+	w.transmit(l.member.name, to.Member, frameActor, w.trace.nameOf(msg), body, netsim.Frame{})
+}
+
+// streamStalled reports whether a frame for another member must be dropped because an earlier one was too large for a
+// narrow link. All messages between two agents share one TCP stream, so not even heartbeats pass until the link is
+// repaired or one of the agents restarts.
+func (l *modelAgent) streamStalled(to string, size int) bool {
+	w := l.member.world
+	if !w.net.Narrowed(l.member.name, to) || w.named[to] == nil {
+		delete(l.stalled, to)
+		return false
+	}
+	receiver := w.named[to].lane
+	if stalled, ok := l.stalled[to]; ok && stalled == receiver {
+		return true
+	}
+	if size > netsim.MaxThin {
+		l.stalled[to] = receiver
+	}
+	return false
 }
 
 // onLane returns done to be called on the lane, with the current step as the cause.
@@ -316,6 +342,11 @@ type lane struct {
 	busy    bool
 	onReady func()         // called when it can continue
 	onPanic func(panicked) // called for a panic; nil: the panic is a bug in the simulator
+
+	// The actors of a slow agent take turns with its backlog, as goroutines do. Otherwise a steady stream of frames
+	// would keep its raft alive and starve them.
+	actorsTurn func() // lets an actor handle a message, if one has any; may be nil
+	actorsNext bool
 }
 
 // after runs f on the lane after d, by its machine's clock, unless the lane died or stop was called first.
@@ -336,6 +367,7 @@ func (l *lane) run(f func()) {
 		l.backlog = append(l.backlog, f)
 	default:
 		l.call(f)
+		l.actorsNext = true
 		l.stayBusy()
 	}
 }
@@ -373,6 +405,11 @@ func (l *lane) resume() {
 // drain runs what was held back, as long as the lane is ready.
 func (l *lane) drain() {
 	for len(l.backlog) > 0 && l.ready() {
+		if l.actorsNext && l.slow.Hi > 0 && l.actorsTurn != nil {
+			l.actorsNext = false
+			l.actorsTurn()
+			continue
+		}
 		f := l.backlog[0]
 		l.backlog[0] = nil
 		l.backlog = l.backlog[1:]

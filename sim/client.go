@@ -188,7 +188,7 @@ func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Respons
 		if w.changeSource(s); done != nil {
 			done(&orrerypb.Response{})
 		}
-	case scenario.StepCancelBackfill, scenario.StepRepair:
+	case scenario.StepCancelBackfill, scenario.StepRepair, scenario.StepRelease:
 		c.ask(script.Lookup(s), script.Patience, func(r *orrerypb.Response) {
 			if next := script.Found(s, r); next != nil {
 				c.ask(next, script.Patience, done)

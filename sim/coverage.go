@@ -29,6 +29,8 @@ const (
 	probeOtherSecret    = "secrets-mixed"
 	probeNamesake       = "namesake-spoke"
 	probeReplaced       = "name-given-away"
+	probeLostRetried    = "lost-attempt-retried"
+	probeLostFailed     = "lost-attempt-failed"
 )
 
 var ownProbes = orrery.Probes{
@@ -49,6 +51,8 @@ var ownProbes = orrery.Probes{
 	{Name: probeEndedUnwatched, Component: "supervisor", Marks: "a process ended while the agent was down"},
 	{Name: probeOtherSecret, Component: "network", Marks: "a member received a frame from one with a different secret"},
 	{Name: probeReplaced, Component: "agent", Marks: "gossip gave the name of a member to another machine"},
+	{Name: probeLostRetried, Component: "cluster", Marks: "an attempt was lost because its member was silent, and its retry started"},
+	{Name: probeLostFailed, Component: "cluster", Marks: "an attempt of a job with on_lost fail was lost because its member was silent"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -41,7 +42,20 @@ func (w *World) committed(m *member, c store.Committed) {
 		if event, ok := script.StateEvents[e.GetKind()]; ok {
 			w.nemesis.trigger(event, e.GetJob())
 		}
+		if e.GetKind() == store.EventAttemptLost && orrery.Reason(e.GetReason()) == orrery.ReasonSilent {
+			w.lostInSilence(e)
+		}
 	}
+}
+
+// lostInSilence handles an attempt that was declared lost because its member was silent.
+func (w *World) lostInSilence(e *orrerypb.Event) {
+	if w.jobs.Defs[e.GetJob()].OnLost == scenario.LostFails {
+		w.probe(probeLostFailed)
+	}
+	retry, _ := wire.ToAttempt(e.GetAttempt())
+	retry.N++
+	w.retriesOfLost = append(w.retriesOfLost, retry)
 }
 
 // emitted handles an event emitted by an actor.
@@ -113,6 +127,9 @@ func (w *World) endLeadership(m *member) {
 func (w *World) processStarted(m *member, p *process.Process) {
 	w.note(Noted, m.name, "process", nil, "%s %s started", p.Run.GetJob(), attemptText(p.Run.GetAttempt()))
 	id, fence := wire.ToAttempt(p.Run.GetAttempt())
+	if slices.Contains(w.retriesOfLost, id) {
+		w.probe(probeLostRetried)
+	}
 	m.processIndex[fence] = len(w.history.Processes)
 	note := promise.Process{
 		Member: m.name, Incarnation: p.Run.GetIncarnation(), Attempt: id, Fence: fence,

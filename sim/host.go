@@ -3,6 +3,7 @@ package sim
 import (
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -10,6 +11,7 @@ import (
 	cmap "github.com/orcaman/concurrent-map"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/netsim"
 )
 
 // This file makes protoactor deterministic without a fork. It uses all available hooks so that
@@ -61,6 +63,14 @@ func (h *host) spawn(a actors.Named) {
 func (h *host) post(name string, msg any) {
 	if pid, ok := h.pids[name]; ok && !h.agent.lane.dead {
 		h.system.Root.Send(pid, msg)
+	}
+}
+
+// stepAny lets a random actor that has messages handle one.
+func (h *host) stepAny() {
+	waiting := slices.DeleteFunc(slices.Clone(h.boxes), func(m *mailbox) bool { return !m.hasWork() })
+	if len(waiting) > 0 {
+		waiting[netsim.Below(h.agent.lane.chance, uint64(len(waiting)))].step()
 	}
 }
 

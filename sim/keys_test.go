@@ -65,7 +65,7 @@ var keyScenarios = map[string]string{
 	"job-compat":                "job a every 20s compat dkron",
 	"cluster-compat":            "cluster compat dkron\njob a every 20s",
 	"cluster-notify-when":       "cluster notify-when failure\njob a every 30s on role=none misfire skip",
-	"cluster-heartbeat-every":   "cluster heartbeat 100ms\nlasts 1m\njob a manually on role=db\nat 10s..50s run a every 4100ms\nat every assigning a partition m4 | rest for 100ms\npromise a starts within 700ms",
+	"cluster-heartbeat-every":   "cluster heartbeat 100ms\nlasts 1m\npause patch from 18s until 20600ms members role=db\njob a at 19s on role=db\npromise timely within 100ms",
 	"cluster-max-clock-skew":    "cluster max-clock-skew 200ms\njob a every 2s\nat 0s skew all ahead 1900ms for 30s",
 	"cluster-history-max-bytes": "cluster history-max-bytes 640\nlasts 4m\njob a every 2s history 1000",
 	"cluster-history-max-age":   "cluster history-max-age 10s\nlasts 3m\njob a at 5s",

@@ -165,7 +165,6 @@ func (x executor) Heal() {
 func (x executor) HealCore(core []string) {
 	for _, name := range core {
 		x.named[name].heal()
-		x.history.Core = append(x.history.Core, name)
 	}
 	x.endNamesakes()
 	reached := slices.Clone(core)
@@ -173,7 +172,10 @@ func (x executor) HealCore(core []string) {
 		reached = append(reached, c.name)
 	}
 	x.scheduleDeliveries(x.net.Heal(nil, x.now, netsim.Among(reached...)...), clogged, 0)
-	x.history.EndFaults(x.now, x.history.InCore)
+	x.history.HealCore(x.now, core, func(name string) bool {
+		m := x.named[name]
+		return !m.up() || m.stopping || m.outdated()
+	})
 	x.nemesis.stop()
 }
 

@@ -67,7 +67,7 @@ func TestLinesHaveIndependentRandomness(t *testing.T) {
 	}
 }
 
-// TestSwarmsDiffer checks that seeds draw different subsets of the faults, that each fault is drawn by some
+// TestSwarmsDiffer checks that seeds draw different subsets of the faults, that each fault but upgrade is drawn by some
 // seed, and that a line with a list draws only from it.
 func TestSwarmsDiffer(t *testing.T) {
 	s := load(t, "members 3 servers, 1 agent\nlasts 60s\nabout every 2s swarm\n")
@@ -84,13 +84,36 @@ func TestSwarmsDiffer(t *testing.T) {
 		parts[fmt.Sprint(verbs)] = true
 		w.close()
 	}
-	if len(drawn) != len(scenario.FaultVerbs()) || len(parts) < 35 {
+	if drawn[scenario.Upgrade] || len(drawn) != len(scenario.FaultVerbs())-1 || len(parts) < 35 {
 		t.Errorf("40 seeds drew %d of %d faults, in %d different parts", len(drawn), len(scenario.FaultVerbs()), len(parts))
 	}
 	for _, line := range injectedAt(t, load(t, "members 3 servers\nlasts 60s\nabout every 2s swarm pause, clog\n"), 1) {
 		if !strings.Contains(line, "pause") && !strings.Contains(line, "clog") {
 			t.Errorf("a swarm of pause and clog did %s", line)
 		}
+	}
+}
+
+// TestHealCoreLeavesFaultsUnderSomeSeeds also checks that the end of a fault outside the core never comes.
+func TestHealCoreLeavesFaultsUnderSomeSeeds(t *testing.T) {
+	s := load(t, "members 3 servers\nlasts 10s\nat 5s slow all 1ms for 10s\nat 10s heal core 75%\n")
+	const seeds = 16
+	partly := 0
+	for seed := range uint64(seeds) {
+		r, err := Run(s, seed, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h := r.History
+		for _, f := range h.Faults {
+			if (f.To >= 0) != h.InCore(f.Members[0]) {
+				t.Errorf("seed %d: the core is %v, and the slowness of %s ends at %v", seed, h.Core, f.Members[0], f.To)
+			}
+		}
+		partly += min(len(h.Core), 1)
+	}
+	if partly <= seeds/2 || partly == seeds {
+		t.Errorf("%d of %d seeds healed only a core", partly, seeds)
 	}
 }
 
@@ -156,8 +179,8 @@ func TestCoverRecordsReactions(t *testing.T) {
 	}
 }
 
-// TestSlowMembersAreDelayed checks that each action of a slow agent takes the time that the fault sets, and
-// that all work is done eventually.
+// TestSlowMembersAreDelayed checks that each action of a slow agent takes the time that the fault sets, that
+// its actors get their turn, and that all work is done eventually.
 func TestSlowMembersAreDelayed(t *testing.T) {
 	w := emptyWorld(t)
 	var at []time.Duration
@@ -168,7 +191,7 @@ func TestSlowMembersAreDelayed(t *testing.T) {
 		l.lane.run(func() { at = append(at, w.now) })
 	}
 	w.runUntil(time.Second, nil)
-	want := []time.Duration{0, 10 * time.Millisecond, 20 * time.Millisecond, 30 * time.Millisecond, 40 * time.Millisecond}
+	want := []time.Duration{0, 20 * time.Millisecond, 30 * time.Millisecond, 40 * time.Millisecond, 50 * time.Millisecond} // at 10 ms the actor starts
 	if !slices.Equal(at, want) {
 		t.Errorf("done at %v, want %v", at, want)
 	}

@@ -15,13 +15,16 @@ const (
 	frameState  = 'S' // of a rebuild
 )
 
+// frameOverhead is what transmit adds to a payload: the type and the seal.
+const frameOverhead = 1 + netsim.SealSize
+
 // clogged names a frame released from a clog, whose type the network does not know.
 const clogged = "clogged frame"
 
 // transmit sends payload from one endpoint to another over the simulated network. what
 // names it in the trace.
 func (w *World) transmit(from, to string, tag byte, what string, payload []byte, f netsim.Frame) {
-	sealed := make([]byte, 0, len(payload)+5)
+	sealed := make([]byte, 0, len(payload)+frameOverhead)
 	sealed = append(sealed, tag)
 	sealed = netsim.SealFor(ourCluster, append(sealed, payload...))
 	w.frames++

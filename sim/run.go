@@ -43,7 +43,7 @@ type Result struct {
 }
 
 // calmMargin is how long a run continues beyond the limit of the promise calm, so that there is a calm period to check.
-const calmMargin = 15 * time.Second
+const calmMargin = 30 * time.Second
 
 // Check returns an error, with file and line, for jobs, zones, knobs and probes that are valid in the language
 // but not in the product.
@@ -84,8 +84,11 @@ func (w *World) healAndSettle(stop func() bool) bool {
 		w.nemesis.stop()
 	}
 	bound := promise.CalmBound(w.history.Config, w.jobs.Params(w.scenario, string(scenario.Calm)))
-	end := w.now + bound + calmMargin
+	settled, end := w.now+bound, w.now+bound+calmMargin
 	for w.now < end {
+		if w.now >= settled {
+			w.dropCutOffFromCore()
+		}
 		w.sample()
 		if !w.runSecond(min(w.now+time.Second, end), stop) {
 			return false

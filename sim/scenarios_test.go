@@ -55,26 +55,18 @@ func run(t testing.TB, s *scenario.Scenario, seed uint64, opts Options) *Result 
 }
 
 // TestScenarios runs the smoke set and the scenarios without a set under their first seed, and expects all
-// promises to hold. The smoke set runs twice and must give the same trace. CI runs the other sets, except soak.
-//
-// With LONG set it also runs bugs/ and must-fail/, where each scenario must fail under one of a few seeds.
-// They double the time. CI runs them with make sim-smoke; so should you after changing a promise.
+// promises to hold. `.ci/run sim` runs more seeds, the faults set, bugs/ and must-fail/, and compares traces;
+// so should you after changing a promise.
 func TestScenarios(t *testing.T) {
 	if testing.Short() {
-		t.Skip("-short; for the race detector CI runs the smoke set by itself")
+		t.Skip("takes seconds")
 	}
 	for name, s := range scenarios(t) {
+		if strings.Contains(name, "/") || len(s.Sets) > 0 && !slices.Contains(s.Sets, "smoke") {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
-			if len(s.Sets) > 0 && !slices.Contains(s.Sets, "smoke") {
-				t.Skip("not in the smoke set: make sim-faults, make sim-soak")
-			}
-			if strings.Contains(name, "/") && os.Getenv("LONG") == "" {
-				t.Skip("in must-fail or bugs: make sim-smoke")
-			}
 			r := run(t, s, s.Seeds.First, Options{})
-			for seed := r.Seed + 1; !r.Kept && r.MustFail && seed <= min(s.Seeds.Last, s.Seeds.First+9); seed++ {
-				r = run(t, s, seed, Options{})
-			}
 			if !r.Kept {
 				for _, v := range r.Verdicts {
 					for _, e := range v.Evidence {
@@ -82,12 +74,6 @@ func TestScenarios(t *testing.T) {
 					}
 				}
 				t.Errorf("again: go run ./cmd/sim run scenarios/%s --seed %d", name, r.Seed)
-			}
-			if !slices.Contains(s.Sets, "smoke") {
-				return
-			}
-			if again := run(t, s, r.Seed, Options{}); again.Hash != r.Hash {
-				t.Errorf("two runs of one seed: %s and %s", r.Hash, again.Hash)
 			}
 		})
 	}

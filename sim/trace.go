@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -287,11 +288,11 @@ func renderGo(v reflect.Value) string {
 	}
 	switch v.Kind() {
 	case reflect.Slice:
-		return fmt.Sprintf("%d×%s", v.Len(), v.Type().Elem())
+		return fmt.Sprintf("%d×%s", v.Len(), instrument.TypeName(v.Type().Elem()))
 	case reflect.Struct:
 		return "{" + renderStruct(v) + "}"
 	case reflect.Map, reflect.Func, reflect.Interface, reflect.Pointer:
-		return v.Type().String()
+		return instrument.TypeName(v.Type())
 	}
 	return fmt.Sprint(v)
 }

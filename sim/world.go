@@ -17,6 +17,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -63,7 +64,9 @@ type World struct {
 	probes  map[string]uint64
 	streams map[string]*rand.Rand
 
-	sources  []namedSource     // all random streams, for branching
+	sources       []namedSource      // all random streams, for branching
+	retriesOfLost []orrery.AttemptID // that would follow the attempts of silent members
+
 	swarming bool              // the seed decides the probability of each rare choice
 	rarePPM  map[string]uint32 // those probabilities, in parts per million
 	branch   *Branch           // where the run departs from its seed; nil: never, or already done

@@ -11,13 +11,6 @@ import (
 // The overlap policies. An execution occupies its job from the moment it may start until it
 // closes: while it waits for a member, runs or is in back-off, and while its member is silent.
 
-// admit is the one way in for new executions: each waits for other jobs, or enters its lane. One
-// that may start is assigned to members if any were chosen; admit reports whether they were used.
-func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) bool {
-	c.emitCreated(x)
-	return !c.admitElsewhere(j, x) && !c.await(j, x) && c.enter(j, x, members)
-}
-
 // enter starts, queues or skips an execution, as the current overlap policy says.
 func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) bool {
 	lane := laneOf(x.ExecutionRecord)
@@ -34,7 +27,7 @@ func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) boo
 	switch policy := overlapOf(j.def, c.raisedTo(versionEnds)); {
 	case c.mayStartAnother(j, lane), bypassesOverlap(j, x): // if permitted, nothing in the lane waits: see release
 		return c.start(x, members)
-	case lane == laneSerial:
+	case lane == laneSerial, x.Booking != "" && x.WasHeld: // no policy drops a booking
 		c.save(x)
 	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !c.s.knobs["backfill-before-tonight"]:
 		c.save(x)
@@ -48,8 +41,8 @@ func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) boo
 	return false
 }
 
-// makeWay clears a job of executions that would block a new one without running: stranded ones
-// end, and one of a backfill that has no member yet returns to its lane.
+// makeWay removes the executions that would block a new one without running. Stranded executions
+// end, and a backfill's execution that has no member yet returns to its lane.
 func (c *transaction) makeWay(j *job, lane string) {
 	c.endStranded(j, lane)
 	if j.Backfills == j.BackfillsWaiting || c.mayStartAnother(j, laneCurrent) || lane == laneSerial && j.Serial > j.SerialWaiting {
@@ -63,17 +56,25 @@ func (c *transaction) makeWay(j *job, lane string) {
 	}
 }
 
-// holdBack puts an execution that has no member in its lane.
+// holdBack returns an execution that has no member yet to its lane.
 func (c *transaction) holdBack(x *execution) {
-	if x.Ready && len(x.def.Job.Uses) > 0 {
-		c.emitExecution(x, &orrerypb.Event{Kind: EventLeftLine})
-	}
+	c.leaveLine(x)
 	x.Ready, x.Reason = false, ""
 	c.save(x)
 }
 
-// onlyBackfillsAhead reports whether nothing but backfills occupies a job or waits for its turn.
-func onlyBackfillsAhead(j *job) bool { return j.Open == j.Awaiting+j.Backfills }
+// leaveLine tells the leader that an execution no longer waits for the resources of its version, if it did.
+func (c *transaction) leaveLine(x *execution) {
+	if x.Ready && len(x.def.Job.Uses) > 0 {
+		c.emitExecution(x, &orrerypb.Event{Kind: EventLeftLine})
+	}
+}
+
+// beforeOverlap returns how many executions of a job have not reached the overlap policy.
+func beforeOverlap(j *job) uint64 { return j.Awaiting + j.Held }
+
+// onlyBackfillsAhead reports whether all executions that occupy a job, or wait for their turn, belong to backfills.
+func onlyBackfillsAhead(j *job) bool { return j.Open == beforeOverlap(j)+j.Backfills }
 
 // mayStartAnother reports whether another execution in a lane may start now.
 func (c *transaction) mayStartAnother(j *job, lane string) bool {
@@ -123,7 +124,7 @@ func (c *transaction) skip(x *execution, reason orrery.Reason, blocker uint64) {
 // catch-ups and backfills are limited where they are requested.
 func (c *transaction) enqueue(j *job, x *execution) {
 	limit := uint64(max(1, j.def.Job.QueueLimit))
-	for j.Waiting-j.SerialWaiting-j.BackfillsWaiting-j.Awaiting >= limit {
+	for j.Waiting-j.SerialWaiting-j.BackfillsWaiting-beforeOverlap(j) >= limit {
 		if j.def.Job.QueueKeep == orrery.QueueKeepFirst {
 			c.skip(x, orrery.ReasonQueueFull, c.oldestOpen(j))
 			return
@@ -134,16 +135,21 @@ func (c *transaction) enqueue(j *job, x *execution) {
 	c.save(x)
 }
 
-// replace cancels the executions that occupy the job, and makes the new one wait for them to
-// end. Others that wait are skipped. Waiting catch-ups keep their turn, and backfills finish.
+// replace cancels the executions that occupy the job, and makes the new one wait for them to end.
+// Other waiting executions are skipped. Waiting catch-ups keep their turn, and backfills finish.
 func (c *transaction) replace(j *job, x *execution, members []*orrerypb.Place) bool {
 	for _, id := range allIDs(c.t, lanePrefix(j.Uid, laneCurrent)) {
 		c.skip(c.execution(id), orrery.ReasonReplaced, x.Id)
 	}
+	j.blocked = c.raisedTo(versionKeptTurn) // or the end of one would let the next start, only to be cancelled too
 	for _, id := range openIDs(c.t, j.Uid) {
-		if other := c.execution(id); !waits(other.ExecutionRecord) && other.Backfill == 0 {
+		if other := c.execution(id); !waitsInLane(other.ExecutionRecord) && other.Backfill == 0 {
 			c.stopAttempts(other, orrery.ReasonReplaced)
 		}
+	}
+	if j.blocked {
+		j.blocked = false
+		c.release(j)
 	}
 	c.makeWay(j, laneCurrent) // a backfill may have taken the place
 	if c.mayStartAnother(j, laneCurrent) {
@@ -161,6 +167,9 @@ func (c *transaction) release(j *job) {
 		if x == nil {
 			return
 		}
+		if x.Backfill != 0 && c.startBookingFirst(j) {
+			continue
+		}
 		if x.Backfill != 0 {
 			c.markReleased(x)
 		}
@@ -168,8 +177,8 @@ func (c *transaction) release(j *job) {
 	}
 }
 
-// nextWaiting returns the oldest waiting execution that may start, or nil. Each lane is served
-// in order, and does not block the others; that of backfills comes last.
+// nextWaiting returns the oldest waiting execution that may start, or nil. Each lane is served in
+// order, and does not block the others; the lane of backfills comes last.
 func (c *transaction) nextWaiting(j *job) *execution {
 	var next uint64
 	for _, lane := range []string{laneCurrent, laneSerial} {
@@ -199,7 +208,7 @@ func (c *transaction) nextWaiting(j *job) *execution {
 func (c *transaction) oldestOpen(j *job) (id uint64) {
 	c.t.scan(openPrefix(j.Uid), "", func(key, _ string) bool {
 		id = lastNumber(key)
-		return j.Awaiting+j.BackfillsWaiting > 0 && standsBack(c.execution(id).ExecutionRecord)
+		return beforeOverlap(j)+j.BackfillsWaiting > 0 && waitsAside(c.execution(id).ExecutionRecord)
 	})
 	return id
 }
@@ -207,12 +216,9 @@ func (c *transaction) oldestOpen(j *job) (id uint64) {
 // If the leader finds no member in time, a due time counts as missed and follows the misfire
 // policy; all other executions keep waiting. The record's reason says why an execution waits.
 
-// KnowsUnplaced reports whether a state of that version handles executions without a member.
-func KnowsUnplaced(version uint32) bool { return version >= versionPlacement }
-
-// unplaced handles the leader's report that no member could take an execution that may start.
+// handleUnplaced handles the leader's report that no member could take an execution that may start.
 // Its start deadline applies separately, whatever the misfire policy.
-func (c *transaction) unplaced(x *execution) bool {
+func (c *transaction) handleUnplaced(x *execution) bool {
 	if !c.raisedTo(versionPlacement) || !x.Ready || len(x.Slots) > 0 {
 		return false
 	}
@@ -232,8 +238,8 @@ func (c *transaction) unplaced(x *execution) bool {
 	return !reported
 }
 
-// unplacedPolicy returns a job's policy for due times without a member. Before version 6, neither
-// its start deadline nor its executor has a part in that.
+// unplacedPolicy returns a job's policy for due times without a member. Before version 6, the job's
+// start deadline and executor do not affect that policy.
 func (c *transaction) unplacedPolicy(j *job) orrery.MisfirePolicy {
 	job := j.def.Job
 	if !c.s.rulesOfVersion6() {
@@ -264,7 +270,7 @@ func (c *transaction) tooOld(x *execution, p orrery.MisfirePolicy) bool {
 func (c *transaction) miss(j *job, x *execution, blocker uint64) {
 	c.reportMissed(j, x, orrery.ReasonUnplaced)
 	p := c.unplacedPolicy(j)
-	leave, stay := c.splitMissed(c.missed(j, x), p)
+	leave, stay := c.splitMissed(c.pendingCatchUps(j, x), p)
 	j.blocked = true // until it is known which ones stay
 	for _, other := range slices.Backward(leave) {
 		switch {
@@ -294,8 +300,8 @@ func (c *transaction) splitMissed(missed []*execution, p orrery.MisfirePolicy) (
 	return missed[:first], missed[first:]
 }
 
-// missed returns the catch-ups of a job that have not started, and x, which becomes one, by id.
-func (c *transaction) missed(j *job, x *execution) []*execution {
+// pendingCatchUps returns x, which is about to become a catch-up, and the job's catch-ups that have not started, by id.
+func (c *transaction) pendingCatchUps(j *job, x *execution) []*execution {
 	all := []*execution{x}
 	for _, id := range allIDs(c.t, lanePrefix(j.Uid, laneSerial)) {
 		if other := c.execution(id); other != x && orrery.CauseKind(other.Cause) == orrery.CauseCatchUp {
@@ -315,7 +321,7 @@ func (c *transaction) activeSerial(j *job) (found *execution) {
 		return nil
 	}
 	c.t.scan(openPrefix(j.Uid), "", func(key, _ string) bool {
-		if x := c.execution(lastNumber(key)); laneOf(x.ExecutionRecord) == laneSerial && !waits(x.ExecutionRecord) {
+		if x := c.execution(lastNumber(key)); laneOf(x.ExecutionRecord) == laneSerial && !waitsInLane(x.ExecutionRecord) {
 			found = x
 		}
 		return found == nil
@@ -323,9 +329,9 @@ func (c *transaction) activeSerial(j *job) (found *execution) {
 	return found
 }
 
-// unplacedBlocker returns the oldest execution that blocks a new one, if none of the blocking ones has
-// found a member in time; otherwise nil. Replacing needs no member. Its cost does not depend on
-// how many wait behind them.
+// unplacedBlocker returns the oldest execution that blocks a new one, if none of the blocking
+// executions has found a member in time; otherwise nil. It also returns nil with overlap: replace,
+// which needs no member to make way. Its cost does not depend on the number of waiting executions.
 //
 // A due time behind such an execution is missed as well: otherwise the overlap policy would skip
 // it because of something that does not even run.
@@ -337,7 +343,7 @@ func (c *transaction) unplacedBlocker(j *job, due *execution) (oldest *execution
 	c.t.scan(openPrefix(j.Uid), "", func(key, _ string) bool {
 		x := c.execution(lastNumber(key))
 		switch {
-		case waits(x.ExecutionRecord):
+		case waitsInLane(x.ExecutionRecord):
 			return true
 		case !isUnplaced(x):
 			oldest = nil

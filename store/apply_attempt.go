@@ -15,9 +15,9 @@ import (
 // a thousand times; the spools have the rest.
 const attemptsKept = 10
 
-// assign assigns slots to members: all slots of an execution that may start, or single ones
-// after their back-off. An item without slots reports that no member was found in time. One
-// without members reports that the members of all remaining slots are absent.
+// assign assigns slots to members: all slots of an execution that may start, or single ones after
+// their back-off. An item without slots reports that no member was found in time. An item whose
+// slots name no members reports that the members of all remaining slots are absent.
 func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
 	answer := unchanged()
 	for _, item := range command.Items {
@@ -25,7 +25,11 @@ func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
 		if x == nil || x.closed() {
 			continue
 		}
-		if len(item.Slots) == 0 && c.unplaced(x) || c.assignExecution(x, item.Slots) || c.strand(x, item.Slots, item.Paused) {
+		if item.JobVersion != 0 && item.JobVersion != x.JobVersion {
+			answer.Stale = true
+			continue
+		}
+		if len(item.Slots) == 0 && c.handleUnplaced(x) || c.assignExecution(x, item.Slots) || c.strand(x, item.Slots, item.Paused) {
 			answer.Changed = true
 		}
 	}
@@ -35,7 +39,7 @@ func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
 func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssignment) bool {
 	if len(x.Slots) == 0 {
 		places, whole := firstPlaces(slots)
-		if !whole || waits(x.ExecutionRecord) {
+		if !whole || waitsInLane(x.ExecutionRecord) {
 			return false
 		}
 		if c.tooLate(x) {
@@ -92,15 +96,15 @@ func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
 	c.markStarted(x)
 }
 
-// markStarted follows the first attempts of an execution.
+// markStarted records the start of an execution, once its first attempts are assigned.
 func (c *transaction) markStarted(x *execution) {
 	x.StartedNs = c.at
-	c.watch(x)
+	c.startSlowTimer(x)
 	c.notifyStart(x)
 }
 
-// pinSlots creates the slots of an execution whose members are given. They begin in a back-off that
-// is over, so each is placed like a retry: when its member is there and has capacity.
+// pinSlots creates the slots of an execution whose members are given. Each slot begins with an
+// expired back-off, so it is placed like a retry: when its member is present and has capacity.
 func (c *transaction) pinSlots(x *execution) {
 	for _, member := range x.Members {
 		x.Slots = append(x.Slots, &orrerypb.SlotRecord{
@@ -327,6 +331,9 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 		return refuse(orrery.Conflict, "execution %d is closed", x.Id)
 	}
 	reason := orrery.Reason(command.Reason)
+	if reason != orrery.ReasonUser && command.Revision != x.Revision {
+		return unchanged() // it has other timers now
+	}
 	switch reason {
 	case orrery.ReasonUser, orrery.ReasonDeadline:
 	case orrery.ReasonStartDeadline:
@@ -349,7 +356,7 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 }
 
 // stopAttempts prevents further attempts of an execution. It ends immediately, or after its running
-// attempts. The first reason is kept.
+// attempts. If it is stopped twice, the first reason is kept.
 func (c *transaction) stopAttempts(x *execution, reason orrery.Reason) bool {
 	if x.Cancelling != "" {
 		return false
@@ -365,7 +372,7 @@ func (c *transaction) stopAttempts(x *execution, reason orrery.Reason) bool {
 		return true
 	}
 	closeBackoffs(x, outcome)
-	if runs(x.ExecutionRecord) {
+	if isRunning(x.ExecutionRecord) {
 		c.emitExecution(x, &orrerypb.Event{Kind: EventCancelling, Reason: string(reason)})
 	}
 	c.closeIfDone(x)
@@ -393,11 +400,8 @@ func closeBackoffs(x *execution, outcome orrery.Outcome) {
 // An attempt that certainly never started is withdrawn: it uses no retry, is not recorded, and
 // its slot is placed again.
 
-// Withdraws reports whether a state of that version can do so.
-func Withdraws(version uint32) bool { return version >= versionWithdrawn }
-
-// neverStarted reports whether a lost attempt certainly never started. One from a restored
-// backup may have, whatever its member says: its result may be in the replaced state.
+// neverStarted reports whether a lost attempt certainly never started. An attempt from a restored
+// backup may have started, whatever its member says: its result may be in the replaced state.
 func (c *transaction) neverStarted(item *orrerypb.LostItem) bool {
 	return c.raisedTo(versionWithdrawn) && item.Unstarted && item.Attempt.GetFence()/restoreGap == c.meta.LastFence/restoreGap
 }
@@ -440,17 +444,24 @@ func hasStarted(x *execution) bool {
 	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
 }
 
-// requeue makes an execution wait for members as before its first assignment. If it was due
-// too long ago, that is a missed due time.
+// requeue makes an execution wait for members as before its first assignment. If it was due too
+// long ago, its due time counts as missed.
 func (c *transaction) requeue(x *execution) {
-	x.Slots, x.Ready = nil, true
-	if c.tooLate(x) {
+	j := c.job(x.Uid)
+	if x.Slots = nil; c.raisedTo(versionGate) {
+		c.update(j, x)
+	}
+	if x.Ready = true; c.tooLate(x) {
 		c.skipLate(x)
+		return
+	}
+	if c.holdRun(j, x) {
+		c.release(j)
 		return
 	}
 	c.save(x)
 	if late := c.at - max(x.DueNs, x.ReleasedNs); hasDueTime(x) && x.def.Job.StartDeadline == 0 && len(x.def.Job.Uses) == 0 && late >= int64(c.s.Config().MisfireAfter) {
-		c.miss(c.job(x.Uid), x, 0)
+		c.miss(j, x, 0)
 		return
 	}
 	c.emitReady(x)
@@ -472,7 +483,7 @@ func (c *transaction) skipLate(x *execution) {
 	switch {
 	case x.Elsewhere:
 		reason = orrery.ReasonNoPing
-	case awaits(x.ExecutionRecord):
+	case awaitsJobs(x.ExecutionRecord):
 		reason = orrery.ReasonUnmet
 	}
 	c.reportMissed(c.job(x.Uid), x, reason)
@@ -489,16 +500,13 @@ func (c *transaction) missedStart(result *orrerypb.Result) bool {
 // ends when the job is due to run again, or after the job's maximum back-off unless a member is
 // only paused.
 
-// Strands reports whether a state of that version ends slots whose member does not return.
-func Strands(version uint32) bool { return version >= versionStranded }
-
 // strand handles the leader's report that the members of all remaining slots are absent. The
 // slots are given with their next attempt and no member.
 func (c *transaction) strand(x *execution, slots []*orrerypb.SlotAssignment, paused bool) bool {
 	if !c.raisedTo(versionStranded) || !namesOpenSlots(x, slots) {
 		return false
 	}
-	if j := c.job(x.Uid); j.Waiting > j.Awaiting || !paused && c.at >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
+	if j := c.job(x.Uid); j.Waiting > beforeOverlap(j) || !paused && c.at >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
 		c.giveUp(x)
 		return true
 	}
@@ -538,7 +546,7 @@ func namesOpenSlots(x *execution, slots []*orrerypb.SlotAssignment) bool {
 	return open > 0 && open == len(left)
 }
 
-// StrandedUntil returns how long an execution waits for the members of its remaining slots,
+// StrandedUntil returns until when an execution waits for the members of its remaining slots,
 // unless its job is due to run earlier. recorded reports whether the state knows that they are
 // absent.
 func (je JobExecution) StrandedUntil() (until time.Time, recorded bool) {

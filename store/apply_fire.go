@@ -2,7 +2,6 @@ package store
 
 import (
 	"cmp"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -19,12 +18,12 @@ func (c *transaction) fire(command *orrerypb.Fire) *orrerypb.Answer {
 	answer := outdated("no due time was decided: the jobs changed meanwhile")
 	for _, item := range command.Items {
 		j := c.job(item.Uid)
-		if j != nil && item.Bookings > 0 && c.current(j, item) && c.startBookings(j, item.Bookings) {
+		if j != nil && item.Bookings > 0 && c.isCurrent(j, item) && c.startBookings(j, item.Bookings) {
 			c.hold(j, "", 0) // its pause is over
 			c.saveJob(j)
 			answer = &orrerypb.Answer{Changed: true}
 		}
-		if j == nil || !decides(item.Decision) || !c.current(j, item) {
+		if j == nil || !decides(item.Decision) || !c.isCurrent(j, item) {
 			continue
 		}
 		if checkDecision(j, item.Decision) == nil || c.s.knobs["fire-without-check"] {
@@ -35,8 +34,8 @@ func (c *transaction) fire(command *orrerypb.Fire) *orrerypb.Answer {
 	return answer
 }
 
-// current reports whether an item was computed from the job's current state.
-func (c *transaction) current(j *job, item *orrerypb.FireItem) bool {
+// isCurrent reports whether an item was computed from the job's current state.
+func (c *transaction) isCurrent(j *job, item *orrerypb.FireItem) bool {
 	if j.Deleted || j.Disabled {
 		return false
 	}
@@ -48,7 +47,7 @@ func (c *transaction) current(j *job, item *orrerypb.FireItem) bool {
 func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBefore int64) *orrerypb.Answer {
 	head, decided := dueOf(j.JobState), max(j.LastDecidedNs, notBefore)
 	if c.revised && (len(j.def.calendars) > 0 || decides(settle)) {
-		return revised()
+		return outdatedByRevision()
 	}
 	if decides(settle) {
 		if refused := checkDecision(j, settle); refused != nil {
@@ -75,8 +74,8 @@ func (c *transaction) settle(j *job, settle *orrerypb.Decision) {
 	}
 }
 
-// decides reports whether a decision contains any due time: one computed before the head was
-// due has none.
+// decides reports whether a decision contains any due time. A decision that was computed before the
+// head was due has none.
 func decides(d *orrerypb.Decision) bool { return d.GetDueNs() != 0 }
 
 // decide applies a decision: it records skips, creates executions and moves the head. Due times
@@ -84,6 +83,8 @@ func decides(d *orrerypb.Decision) bool { return d.GetDueNs() != 0 }
 func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.Place) {
 	c.beginDecision(j)
 	previous := max(j.LastDecidedNs, d.SkippedToNs)
+	defer c.admitting(j)()
+	j.reviewAfter = true // due times that were to come may be skipped
 	j.LastDecidedNs = max(j.LastDecidedNs, lastOf(d))
 	c.setHead(j, d.NextNs)
 	c.saveJob(j)
@@ -107,14 +108,14 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 			continue
 		}
 		x := c.newExecution(j, cause)
-		x.DueNs, x.Date = fire.DueNs, c.dated(fire.Date)
+		x.DueNs, x.Date = fire.DueNs, c.dateToStore(fire.Date)
 		if c.tooLate(x) && !x.Elsewhere {
 			c.emitCreated(x)
 			c.skipLate(x)
 			continue
 		}
 		if c.admit(j, x, members) {
-			members = nil // chosen only for the first one that starts
+			members = nil // they were chosen only for the first execution that starts
 		}
 	}
 }
@@ -204,13 +205,13 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 		return refused
 	}
 	x := c.newExecution(j, orrery.CauseManual)
-	x.RequestId, x.Date, x.Given = request, c.dated(command.Date), command.Values
+	x.RequestId, x.Date, x.Given = request, c.dateToStore(command.Date), command.Values
 	c.admit(j, x, nil)
-	return created(j, x)
+	return createdExecution(j, x)
 }
 
-// created answers a command that created an execution.
-func created(j *job, x *execution) *orrerypb.Answer {
+// createdExecution answers a command that created an execution.
+func createdExecution(j *job, x *execution) *orrerypb.Answer {
 	answer := changedJob(j)
 	answer.Execution = x.Id
 	return answer
@@ -221,182 +222,4 @@ func withDisabled(definition *orrerypb.Job, disabled bool) *orrerypb.Job {
 	changed := proto.CloneOf(definition)
 	changed.Disabled = disabled
 	return changed
-}
-
-// The state stores the last known boot of each member, whether or not an @reboot job was due. So
-// each boot is handled once under any leader, and jobs written later do not run for it.
-
-// recordBoot records the boot of a member's machine, and runs its @reboot jobs. An empty boot id
-// removes a member that has left for good.
-func (c *transaction) recordBoot(b *orrerypb.Boot) *orrerypb.Answer {
-	key := bootKey(b.GetPlace().GetMember())
-	noted := lastBoot(c.t, key)
-	switch {
-	case noted == b.Boot:
-		return unchanged()
-	case b.Boot == "":
-		c.t.del(key)
-		return &orrerypb.Answer{Changed: true}
-	case c.meta.Paused && !c.s.knobs["ignore-pause"]:
-		return outdated("the scheduler is paused: no job runs because a machine has started")
-	}
-	for _, base := range b.Jobs {
-		if j := c.job(base.Uid); j == nil || j.Deleted || j.Disabled || j.Over || j.Version != base.Version {
-			return outdated("a job changed that was to run because a machine has started")
-		}
-	}
-	if !c.s.knobs["forget-starts"] {
-		c.t.put(key, encode(&orrerypb.Boot{Place: &orrerypb.Place{Member: b.Place.Member}, Boot: b.Boot}))
-	}
-	for i, base := range b.Jobs {
-		c.runOnBoot(c.job(base.Uid), b.Place, c.dateAt(b.Dates, i))
-	}
-	return &orrerypb.Answer{Changed: true}
-}
-
-// runOnBoot runs a job on the member that booted. It does not queue, as it would run long after
-// the boot.
-func (c *transaction) runOnBoot(j *job, place *orrerypb.Place, date int32) {
-	x := c.newExecution(j, orrery.CauseBoot)
-	x.Date = date
-	c.emitCreated(x)
-	c.endEarlierBoot(j, place.Member)
-	c.makeWay(j, laneCurrent)
-	if c.mayStartAnother(j, laneCurrent) {
-		if len(j.def.Job.Uses) > 0 {
-			x.Members = []string{place.Member} // it waits there for its resources
-		}
-		c.start(x, []*orrerypb.Place{place})
-		return
-	}
-	c.skip(x, orrery.ReasonOverlap, c.oldestOpen(j))
-}
-
-// endEarlierBoot ends executions of a member's earlier boot that wait for a retry: the job runs
-// for the new boot instead.
-func (c *transaction) endEarlierBoot(j *job, member string) {
-	if !c.raisedTo(versionStranded) {
-		return
-	}
-	for _, id := range openIDs(c.t, j.Uid) {
-		if x := c.execution(id); isForBoot(x, member) && !runs(x.ExecutionRecord) {
-			c.giveUp(x)
-		}
-	}
-}
-
-// bootedSince reports whether the job has run for a later boot than the one that x is for.
-func (c *transaction) bootedSince(x *execution) bool {
-	if !c.raisedTo(versionStranded) || orrery.CauseKind(x.Cause) != orrery.CauseBoot {
-		return false
-	}
-	for _, id := range append(openIDs(c.t, x.Uid), pastIDs(c.t, x.Uid)...) {
-		if id > x.Id && isForBoot(c.execution(id), x.Slots[0].Member) {
-			return true
-		}
-	}
-	return false
-}
-
-// isForBoot reports whether an execution runs because a member's machine booted.
-func isForBoot(x *execution, member string) bool {
-	return x != nil && orrery.CauseKind(x.Cause) == orrery.CauseBoot && len(x.Slots) > 0 && x.Slots[0].Member == member
-}
-
-// lastBoot returns the last recorded boot of a member, or "".
-func lastBoot(t *tx, key string) string { return load[orrerypb.Boot](t, key).GetBoot() }
-
-// onBootText occurs in every schedule that is due at boot; the scheduler interprets it.
-const onBootText = "@reboot"
-
-// NewStarts compares boot ids, by member, with the state. news has the members whose boot is not
-// recorded yet. jobs are the enabled @reboot jobs; finding them is expensive, so it is only done
-// if there are new boots and the schedule is not paused. noted lists the members with a recorded
-// boot. All are empty if the state's version has no @reboot.
-func (s *State) NewStarts(starts map[string]string) (news map[string]bool, jobs []*Definition, noted []string) {
-	news = make(map[string]bool)
-	if s.meta.Version < versionBoot {
-		return news, nil, nil
-	}
-	s.kv.view(func(t *tx) {
-		for member, boot := range starts {
-			if lastBoot(t, bootKey(member)) != boot {
-				news[member] = true
-			}
-		}
-		t.scan(bootSpace, "", func(key, _ string) bool {
-			noted = append(noted, strings.TrimPrefix(key, bootSpace))
-			return true
-		})
-		if len(news) > 0 && !s.meta.Paused {
-			jobs = s.onBoot(t)
-		}
-	})
-	return news, jobs, noted
-}
-
-// onBoot returns the enabled jobs whose schedule contains @reboot, by name.
-func (s *State) onBoot(t *tx) (jobs []*Definition) {
-	t.scan(nameSpace, "", func(_, value string) bool {
-		uid := parseNumber(value)
-		state, _ := t.get(jobKey(uid))
-		if peekNumber(state, stateDisabled) != 0 || peekNumber(state, stateOver) != 0 {
-			return true
-		}
-		version := peekNumber(state, stateVersion)
-		record, _ := t.get(defKey(uid, version))
-		if strings.Contains(peekBytes(peekBytes(record, recordJob), jobSchedule), onBootText) {
-			jobs = append(jobs, s.scheduled(t, uid, version))
-		}
-		return true
-	})
-	return jobs
-}
-
-// Rules of jobs with orrery.CompatDkron that no job setting can express.
-
-func (d *Definition) asDkron() bool {
-	return d != nil && cmp.Or(d.Job.Compat, d.Compat) == orrery.CompatDkron
-}
-
-// partly reports whether an execution partially failed: it succeeded, but some attempt or member
-// failed. It triggers no dependents that need a success.
-func partly(x *execution) bool {
-	succeeded, failed := tallied(x)
-	return succeeded > 0 && failed > 0
-}
-
-// tallied returns what a closed execution adds to its job's counters. Dkron counts each attempt.
-func tallied(x *execution) (successes, errors uint64) {
-	switch outcome := orrery.Outcome(x.Outcome); {
-	case outcome == orrery.OutcomeSkipped, outcome == orrery.OutcomeCancelled:
-	case x.def.asDkron():
-		for _, slot := range x.Slots {
-			errors += uint64(slot.N)
-			if slot.Outcome == uint32(orrery.OutcomeSucceeded) {
-				successes, errors = successes+1, errors-1
-			}
-		}
-		if outcome != orrery.OutcomeSucceeded {
-			errors = max(errors, 1) // a deadline may end it before an attempt has started
-		}
-	case outcome == orrery.OutcomeSucceeded:
-		successes = 1
-	default:
-		errors = 1
-	}
-	return successes, errors
-}
-
-// bypassesOverlap reports whether a manual run bypasses the overlap policy, as in Dkron.
-func bypassesOverlap(j *job, x *execution) bool {
-	return j.def.asDkron() && orrery.CauseKind(x.Cause) == orrery.CauseManual
-}
-
-// refuseDisabled refuses a manual run of a disabled job. Dkron only does so if the job has a schedule.
-func refuseDisabled(j *job) *orrerypb.Answer {
-	if j.def.asDkron() && j.Disabled && len(j.def.Job.Needs) == 0 {
-		return refuse(orrery.NotFound, "job %q is disabled; with compat: dkron it must be enabled to run", j.Name)
-	}
-	return nil
 }

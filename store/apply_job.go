@@ -18,7 +18,7 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 	}
 	name := command.Job.GetName()
 	j := c.jobNamed(name)
-	if refused := c.check(name, j, command.CheckVersion, command.Base); refused != nil {
+	if refused := c.checkJobVersion(name, j, command.CheckVersion, command.Base); refused != nil {
 		return refused
 	}
 	if refused := c.checkNeeds(command.Job); refused != nil {
@@ -46,16 +46,18 @@ func (c *transaction) write(command *orrerypb.PutJob) *job {
 	}, command.NextNs)
 	c.emitWritten(j, EventJobPut)
 	c.trim(j)
+	c.followEdit(j)
 	c.release(j)
-	if j.Awaiting > 0 && !c.deferDeletes {
-		c.reviewWaits(j.Uid, lanePrefix(j.Uid, laneAwaiting))
+	if !c.deferDeletes {
+		c.reviewWaitsAfterEdit(j)
 	}
 	return j
 }
 
-// check rejects a write if the job is not as expected: first by the client's condition, then by
-// the version that the leader computed it from.
-func (c *transaction) check(name string, j *job, want uint64, base *orrerypb.JobBase) *orrerypb.Answer {
+// checkJobVersion rejects a write if the job is not as expected. It compares the job first with want, the
+// version that the client asked for (0: any), and then with base, the version that the leader
+// computed the write from.
+func (c *transaction) checkJobVersion(name string, j *job, want uint64, base *orrerypb.JobBase) *orrerypb.Answer {
 	var uid, version uint64
 	if j != nil {
 		uid, version = j.Uid, j.Version
@@ -95,7 +97,7 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	if former != nil {
 		record.CreatedNs = former.Record.CreatedNs
 	}
-	j.def, j.Version = c.s.define(c.s.shown(c.t, record)), record.Version
+	j.def, j.Version = c.s.define(c.s.withLegacy(c.t, record)), record.Version
 	record.TriggersSinceNs = c.triggersSince(j.def, former)
 	j.def.Record.TriggersSinceNs = record.TriggersSinceNs // it may be a copy
 	j.Disabled = record.Job.Disabled
@@ -108,12 +110,12 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 		j.NextNs = 0
 	}
 	if c.raisedTo(versionSetClock) && j.LastDecidedNs-c.at > int64(c.s.Config().MisfireAfter) {
-		c.meta.Zones = "" // it was off when the time stepped back: the leader must still revise it
+		c.meta.Zones = "" // the job was disabled when the time stepped back: have the leader examine all due times again
 	}
 	c.setEdges(j, former)
 	c.t.put(defKey(j.Uid, j.Version), encode(record))
 	c.s.versions.put(j.def)
-	delete(c.s.jobIndex.known, j.Uid)
+	delete(c.s.jobIndex.searchable, j.Uid)
 	c.saveJob(j)
 	c.renewCheck(j)
 	if former != nil {
@@ -157,11 +159,11 @@ func (c *transaction) deleteJob(command *orrerypb.DeleteJob) *orrerypb.Answer {
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Name)
 	}
-	if refused := c.check(command.Name, j, command.CheckVersion, command.Base); refused != nil {
+	if refused := c.checkJobVersion(command.Name, j, command.CheckVersion, command.Base); refused != nil {
 		return refused
 	}
 	if dependents := linkedIDs(c.t, j.Name, edgeAny); len(dependents) > 0 {
-		return refuse(orrery.Conflict, "job %q has dependents: %s", j.Name, strings.Join(c.names(dependents), ", "))
+		return refuse(orrery.Conflict, "job %q has dependents: %s", j.Name, strings.Join(c.shownNames(dependents), ", "))
 	}
 	if refused := c.checkSettle(j, command.Settle, 0, 0); refused != nil {
 		return refused
@@ -214,7 +216,7 @@ func (c *transaction) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer 
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Name)
 	}
-	if refused := c.check(command.Name, j, command.CheckVersion, command.Base); refused != nil {
+	if refused := c.checkJobVersion(command.Name, j, command.CheckVersion, command.Base); refused != nil {
 		return refused
 	}
 	if j.Disabled != command.Enabled {
@@ -230,6 +232,8 @@ func (c *transaction) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer 
 	c.settle(j, command.Settle)
 	c.setVersion(j, c.toggled(j, !command.Enabled), next)
 	c.emitWritten(j, kind)
+	c.followEdit(j)
+	c.reviewWaitersOf(j, 0)
 	return changedJob(j)
 }
 
@@ -247,7 +251,7 @@ const (
 	versionBytesKept = 1 << 18 // in total; the current and the previous one are always kept
 )
 
-// keepFormer keeps the previous version, and drops old ones beyond the limits.
+// keepFormer keeps the previous version of a job, and drops old versions beyond the limits.
 func (c *transaction) keepFormer(j *job, former uint64) {
 	if !c.raisedTo(versionFormer) {
 		c.releaseVersion(j, former)
@@ -272,9 +276,6 @@ func (c *transaction) keepFormer(j *job, former uint64) {
 	c.saveJob(j)
 }
 
-// KnowsTally reports whether a state of that version keeps counts that a job imports.
-func KnowsTally(version uint32) bool { return version >= versionTally }
-
 // importTally imports the counts of a new job from Dkron or another cluster. An existing job
 // keeps its own, so an export can be restored twice, and over jobs that have run since.
 func (c *transaction) importTally(j *job, t *orrerypb.Tally) {
@@ -297,11 +298,8 @@ func latestOutcome(t *orrerypb.Tally) orrery.Outcome {
 	return orrery.OutcomeNone
 }
 
-// KnowsLists reports whether a state of that version can write a list of jobs atomically.
-func KnowsLists(version uint32) bool { return version >= versionLists }
-
-// writeJobs writes and deletes jobs, all or none. Only the result must be valid: for some
-// chains, no order of single writes leads to the wanted one.
+// writeJobs writes and deletes jobs, all or none. Only the result must be valid: some chains cannot
+// be reached by single writes in any order.
 //
 // All checks come first, so nothing must be undone.
 func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
@@ -325,8 +323,8 @@ func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
 	}
 	c.deferDeletes = false
 	for _, put := range command.Puts { // only now do all jobs that they wait for exist
-		if j := c.jobNamed(put.Job.GetName()); j != nil && j.Awaiting > 0 {
-			c.reviewWaits(j.Uid, lanePrefix(j.Uid, laneAwaiting))
+		if j := c.jobNamed(put.Job.GetName()); j != nil {
+			c.reviewWaitsAfterEdit(j)
 		}
 	}
 	c.deleteUnneeded(c.deferred)
@@ -347,7 +345,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		if j != nil && put.CheckVersion == wire.NoJob {
 			return refuse(orrery.Conflict, "job %q was created concurrently", j.Name)
 		}
-		if refused := c.check(put.Job.GetName(), j, put.CheckVersion, put.Base); refused != nil {
+		if refused := c.checkJobVersion(put.Job.GetName(), j, put.CheckVersion, put.Base); refused != nil {
 			return refused
 		}
 		if refused := c.checkSecrets(put); refused != nil {
@@ -362,7 +360,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		if j == nil {
 			continue
 		}
-		if refused := c.check(d.Name, j, d.CheckVersion, d.Base); refused != nil {
+		if refused := c.checkJobVersion(d.Name, j, d.CheckVersion, d.Base); refused != nil {
 			return refused
 		}
 		if refused := c.checkSettle(j, d.Settle, 0, 0); refused != nil {
@@ -420,7 +418,7 @@ func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer 
 		}
 	}
 	for _, d := range command.Deletes {
-		dependents := slices.DeleteFunc(c.names(linkedIDs(c.t, d.Name, edgeAny)), func(name string) bool { _, ok := listed[name]; return ok })
+		dependents := slices.DeleteFunc(c.shownNames(linkedIDs(c.t, d.Name, edgeAny)), func(name string) bool { _, ok := listed[name]; return ok })
 		if len(dependents) > 0 {
 			return refuse(orrery.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
 		}
@@ -428,7 +426,7 @@ func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer 
 	return c.checkRoots(names, after)
 }
 
-func needed(needs []*orrerypb.Need) (names []string) {
+func namesOfNeeds(needs []*orrerypb.Need) (names []string) {
 	for _, need := range needs {
 		names = append(names, need.Job)
 	}
@@ -452,8 +450,8 @@ func needed(needs []*orrerypb.Need) (names []string) {
 // Deprecated: Use [orrery.ReasonOver].
 const ReasonOver = orrery.ReasonOver
 
-// fulfils reports whether a successful execution completes its ephemeral job.
-func (c *transaction) fulfils(j *job, x *execution) bool {
+// completesEphemeral reports whether a successful execution completes its ephemeral job.
+func (c *transaction) completesEphemeral(j *job, x *execution) bool {
 	return c.raisedTo(versionEnds) && !j.Deleted && j.def.Record.Job.Ephemeral && !c.s.knobs["ephemeral-goes-on"] &&
 		x.def.Job.SameWork(j.def.Job)
 }
@@ -477,15 +475,15 @@ func (c *transaction) retire(j *job) {
 	j.Over, j.NextNs, j.blocked = true, 0, true
 	c.saveJob(j)
 	for _, id := range openIDs(c.t, j.Uid) {
-		if x := c.execution(id); x != nil && !x.closed() && !runs(x.ExecutionRecord) {
+		if x := c.execution(id); x != nil && !x.closed() && !isRunning(x.ExecutionRecord) {
 			c.stopAttempts(x, orrery.ReasonOver)
 		}
 	}
 	j.blocked = false
 }
 
-// deleteUnneeded deletes those of the needed jobs that are over and no longer needed by others. While a
-// list is written, that is deferred to its end.
+// deleteUnneeded deletes the jobs in needs that are over and that no other job needs any more. While a
+// list of jobs is written, the deletion is deferred to the end of the list.
 func (c *transaction) deleteUnneeded(needs []orrery.Need) {
 	if c.deferDeletes {
 		c.deferred = append(c.deferred, needs...)
@@ -533,7 +531,7 @@ func (c *transaction) migrateExpiries() {
 	for _, key := range rows {
 		c.t.del(key)
 		if timeOf(expirySpace, key) > c.at {
-			continue // in the future: an ephemeral job that succeeded has that time here
+			continue // not an ephemeral job that has succeeded: the key of such a job has the time of that success
 		}
 		if j := c.job(lastNumber(key)); j.def.Record.Job.Ephemeral && j.LastSuccessNs > j.def.Record.UpdatedNs {
 			done = append(done, j)

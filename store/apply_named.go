@@ -13,11 +13,12 @@ import (
 )
 
 // Calendars, pauses, resources and scopes are named definitions: they are stored beside jobs, with versions.
-// Each but a scope has an index of its jobs: those that name it, or those that a pause holds.
+// A calendar or resource has an index of the jobs that name it, and a pause has an index of the jobs that it
+// holds.
 //
-// A change raises the state's revision, which makes pending commands outdated if they depend on
-// it, and begins a walk over the definition's jobs. Apply computes no times: the leader examines
-// these jobs in pages, and MoveDue records how far it has come.
+// A change increases the state's revision, which makes pending commands outdated if they depend on
+// the definitions. It also begins a walk over the definition's jobs. Apply computes no times: the
+// leader examines these jobs in pages, and MoveDue records its progress.
 
 // namedKept is the maximum number of definitions of each kind.
 var namedKept = map[string]int{
@@ -47,7 +48,7 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 	if refused := cmp.Or(c.checkCalendars(command.Named.Pause.GetDays(), command.Named.Pause.GetScope()), c.checkContents(command.Named, former.GetNamed())); refused != nil {
 		return refused
 	}
-	// A window that was resumed stays so, unless it is the only one and is edited.
+	// A window that was resumed stays resumed, unless the pause has only that window and is edited.
 	was := former.GetNamed().GetPause()
 	named := resumed(command.Named, was.GetResumedNs(), was.GetResumedMissed())
 	if proto.Equal(named, former.GetNamed()) {
@@ -59,7 +60,8 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 	return c.putNamed(named, former)
 }
 
-// resumed returns a copy of a pause that was resumed at a time, and other definitions as they are.
+// resumed returns a copy of a pause that is marked as resumed at a time. Other kinds of definitions
+// are returned unchanged.
 func resumed(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
 	if named.Pause != nil {
 		named = proto.CloneOf(named)
@@ -68,8 +70,8 @@ func resumed(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
 	return named
 }
 
-// putNamed adds a version, and drops old ones beyond the limits that jobs have. Its time is the
-// latest stamp, so that no due time after it is decided yet.
+// putNamed adds a version of a definition, and drops old versions by the same limits as for jobs.
+// The new version is dated by the latest stamp, so that no due time after it is decided yet.
 func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedRecord) *orrerypb.Answer {
 	record := &orrerypb.NamedRecord{
 		Named: named, Version: former.GetVersion() + 1, UpdatedNs: c.meta.LastAtNs, Author: c.author, Revision: c.nextRevision(),
@@ -105,7 +107,7 @@ func (c *transaction) deleteNamed(record *orrerypb.NamedRecord, reason orrery.Re
 		}
 		if len(view.Jobs) > 0 {
 			return refuse(orrery.Conflict, "%s %q is used by %s; remove it from their %s first",
-				named.Kind, named.Name, listed(view.Jobs), either(named.Kind == wire.KindCalendar, "days", "uses"))
+				named.Kind, named.Name, joinNames(view.Jobs), ifElse(named.Kind == wire.KindCalendar, "days", "uses"))
 		}
 	}
 	c.revise(named, nil)
@@ -150,7 +152,7 @@ func (c *transaction) reviseAll() {
 	}
 }
 
-// redateNamed makes the edits that a step of the clock has put into the future take effect now.
+// redateNamed moves edits to the present if a step back of the clock has left them in the future.
 func (c *transaction) redateNamed(now int64) {
 	for _, ref := range c.s.catalog.refs("") {
 		current := c.s.catalog.current(ref)
@@ -183,18 +185,18 @@ func (c *transaction) checkCalendars(days *orrerypb.Days, scope string) *orreryp
 	return nil
 }
 
-func revised() *orrerypb.Answer {
+func outdatedByRevision() *orrerypb.Answer {
 	return outdated("a calendar, pause or resource changed while the command was computed")
 }
 
 // checkRevision rejects a leader's command that was computed from other definitions. Writes of jobs
-// are checked on their own, as most do not depend on any.
+// are checked separately, as most depend on no definition.
 func (c *transaction) checkRevision(command *orrerypb.Command) *orrerypb.Answer {
 	c.revised = command.Revision != c.meta.Revision
-	decides := command.GetFire() != nil || command.GetMoveDue() != nil || command.GetStartBackfill() != nil
+	decides := command.GetFire() != nil || command.GetMoveDue() != nil || command.GetStartBackfill() != nil || command.GetHolds() != nil
 	places := command.GetAssign() != nil || command.GetTrigger().GetBoot() != nil
 	if decides && c.revised || places && command.Revision < c.meta.MembersRevision {
-		return revised()
+		return outdatedByRevision()
 	}
 	return nil
 }
@@ -203,7 +205,7 @@ func (c *transaction) checkRevision(command *orrerypb.Command) *orrerypb.Answer 
 // for a new job.
 func (c *transaction) checkDues(j *job, put *orrerypb.PutJob) *orrerypb.Answer {
 	if c.revised && (put.KeepsDue || len(calendarsOf(put.Job.GetDays())) > 0) {
-		return revised()
+		return outdatedByRevision()
 	}
 	if refused := c.checkCalendars(put.Job.GetDays(), scopeOfJob(put.Job)); refused != nil || j == nil {
 		return refused
@@ -227,7 +229,7 @@ func (c *transaction) setHead(j *job, next int64) {
 // holdable reports whether a job has anything that a pause could hold back.
 func holdable(j *orrerypb.JobState) bool { return enabled(j) && (j.NextNs != 0 || j.Bookings > 0) }
 
-// hold keeps a job from the Scheduler until a pause ends or changes. Without a pause, it releases the job.
+// hold hides a job from the Scheduler until a pause ends or changes. If pause is "", it releases the job.
 func (c *transaction) hold(j *job, pause string, until int64) {
 	if j.PausedBy != "" {
 		c.setUser(refOf(wire.KindPause, j.PausedBy), j.Uid, false)
@@ -269,7 +271,7 @@ func countUsers(t *tx, ref string) uint64 {
 	return parseNumber(cmp.Or(value, "0"))
 }
 
-// advanceWalk records the progress of a walk, and reports whether there is one.
+// advanceWalk records the progress of a walk, and reports whether that walk was in progress.
 func (c *transaction) advanceWalk(command *orrerypb.MoveDue) bool {
 	_, walking := c.t.get(walkKey(command.Walk))
 	if walking && command.Walked != 0 {

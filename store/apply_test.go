@@ -131,7 +131,7 @@ func alike(t interface{ Fatalf(string, ...any) }, a, b *State) {
 	if got, want := a.unsuccessful.Keys(), b.unsuccessful.Keys(); !slices.Equal(got, want) {
 		t.Fatalf("unsuccessful are %v, want %v", got, want)
 	}
-	if !reflect.DeepEqual(a.ends.minutes, b.ends.minutes) {
+	if !reflect.DeepEqual(a.endCounts.minutes, b.endCounts.minutes) {
 		t.Fatalf("the ends of the last hour are counted otherwise")
 	}
 }

@@ -11,49 +11,49 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// The audit log is written together with the change itself: a client's command that changed the
-// state adds a row, one that changed nothing adds none, and a repeated request keeps its first
-// row. Actions that do not change the state are recorded by a separate command beforehand; see
-// [orrerypb.Note].
+// The audit log is written together with the change itself: a client's command adds a row only if
+// it changed the state, and a repeated request keeps its first row. Actions that do not change the
+// state are recorded by a separate command beforehand; see [orrerypb.Note].
 
 // The closed list of AuditRecord.action.
 const (
-	ActionCreateJob       = "create_job"
-	ActionUpdateJob       = "update_job"
-	ActionDeleteJob       = "delete_job"
-	ActionEnableJob       = "enable_job"
-	ActionDisableJob      = "disable_job"
-	ActionRunJob          = "run_job"
-	ActionBackfillJob     = "backfill_job"
-	ActionRerunEarly      = "rerun_early"
-	ActionCancelBackfill  = "cancel_backfill"
-	ActionClearHistory    = "clear_history"
-	ActionCancelExecution = "cancel_execution"
-	ActionRetryExecution  = "retry_execution"
-	ActionMarkDone        = "mark_done"
-	ActionPauseSchedule   = "pause_schedule"
-	ActionResumeSchedule  = "resume_schedule"
-	ActionPauseWrites     = "pause_writes"
-	ActionResumeWrites    = "resume_writes"
-	ActionSetConfig       = "set_config"
-	ActionSetSecret       = "set_secret"
-	ActionRemoveSecret    = "remove_secret"
-	ActionPutCalendar     = "put_calendar"
-	ActionDeleteCalendar  = "delete_calendar"
-	ActionPutPause        = "put_pause"
-	ActionDeletePause     = "delete_pause"
-	ActionPutResource     = "put_resource"
-	ActionDeleteResource  = "delete_resource"
-	ActionPutScope        = "put_scope"
-	ActionDeleteScope     = "delete_scope"
-	ActionCreateToken     = "create_token"
-	ActionRevokeToken     = "revoke_token"
-	ActionLogIn           = "log_in"
-	ActionEndLogin        = "end_login"
-	ActionCancelBooking   = "cancel_booking"
-	ActionResumePause     = "resume_pause"
+	ActionCreateJob        = "create_job"
+	ActionUpdateJob        = "update_job"
+	ActionDeleteJob        = "delete_job"
+	ActionEnableJob        = "enable_job"
+	ActionDisableJob       = "disable_job"
+	ActionRunJob           = "run_job"
+	ActionBackfillJob      = "backfill_job"
+	ActionRerunEarly       = "rerun_early"
+	ActionCancelBackfill   = "cancel_backfill"
+	ActionClearHistory     = "clear_history"
+	ActionCancelExecution  = "cancel_execution"
+	ActionRetryExecution   = "retry_execution"
+	ActionReleaseExecution = "release_execution"
+	ActionMarkDone         = "mark_done"
+	ActionPauseSchedule    = "pause_schedule"
+	ActionResumeSchedule   = "resume_schedule"
+	ActionPauseWrites      = "pause_writes"
+	ActionResumeWrites     = "resume_writes"
+	ActionSetConfig        = "set_config"
+	ActionSetSecret        = "set_secret"
+	ActionRemoveSecret     = "remove_secret"
+	ActionPutCalendar      = "put_calendar"
+	ActionDeleteCalendar   = "delete_calendar"
+	ActionPutPause         = "put_pause"
+	ActionDeletePause      = "delete_pause"
+	ActionPutResource      = "put_resource"
+	ActionDeleteResource   = "delete_resource"
+	ActionPutScope         = "put_scope"
+	ActionDeleteScope      = "delete_scope"
+	ActionCreateToken      = "create_token"
+	ActionRevokeToken      = "revoke_token"
+	ActionLogIn            = "log_in"
+	ActionEndLogin         = "end_login"
+	ActionCancelBooking    = "cancel_booking"
+	ActionResumePause      = "resume_pause"
 
-	// Those of notes, recorded before the action.
+	// The actions of notes, which are recorded before the action is taken.
 	ActionLeave              = "leave"
 	ActionJoin               = "join"
 	ActionDrainMember        = "drain_member"
@@ -117,7 +117,7 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 	case *orrerypb.Command_DeleteJob:
 		return &orrerypb.AuditRecord{Action: ActionDeleteJob, Job: body.DeleteJob.Name, Version: answer.Version}
 	case *orrerypb.Command_SetEnabled:
-		return &orrerypb.AuditRecord{Action: either(body.SetEnabled.Enabled, ActionEnableJob, ActionDisableJob), Job: body.SetEnabled.Name, Version: answer.Version}
+		return &orrerypb.AuditRecord{Action: ifElse(body.SetEnabled.Enabled, ActionEnableJob, ActionDisableJob), Job: body.SetEnabled.Name, Version: answer.Version}
 	case *orrerypb.Command_Trigger:
 		switch cause := body.Trigger.Cause.(type) {
 		case *orrerypb.Trigger_Manual:
@@ -145,7 +145,9 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 		return &orrerypb.AuditRecord{Action: ActionCancelBooking, Job: body.CancelBooking.Job, About: body.CancelBooking.Key}
 	case *orrerypb.Command_Repair:
 		x := c.executions[body.Repair.Execution] // likewise
-		return &orrerypb.AuditRecord{Action: either(body.Repair.Done, ActionMarkDone, ActionRetryExecution), Job: x.JobName, Execution: x.Id}
+		return &orrerypb.AuditRecord{Action: ifElse(body.Repair.Done, ActionMarkDone, ActionRetryExecution), Job: x.JobName, Execution: x.Id}
+	case *orrerypb.Command_Release:
+		return &orrerypb.AuditRecord{Action: ActionReleaseExecution, Job: c.executions[answer.Execution].JobName, Execution: answer.Execution}
 	case *orrerypb.Command_SetPaused:
 		return &orrerypb.AuditRecord{Action: PauseAction(body.SetPaused.Paused, body.SetPaused.Writes || body.SetPaused.ForWrites)}
 	case *orrerypb.Command_SetClusterConfig:
@@ -156,7 +158,7 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 		return &orrerypb.AuditRecord{Action: ActionRemoveSecret, About: body.RemoveSecret.Name}
 	case *orrerypb.Command_WriteNamed:
 		w := body.WriteNamed
-		verb := either(w.Delete, "delete_", either(w.Resume, "resume_", "put_"))
+		verb := ifElse(w.Delete, "delete_", ifElse(w.Resume, "resume_", "put_"))
 		return &orrerypb.AuditRecord{Action: verb + w.Named.Kind, About: w.Named.Name, Version: answer.Version}
 	case *orrerypb.Command_Note:
 		return &orrerypb.AuditRecord{Action: body.Note.Action, About: body.Note.About}
@@ -167,12 +169,12 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 // PauseAction is the action of a pause or its end: of writes, or of the schedule.
 func PauseAction(paused, writes bool) string {
 	if writes {
-		return either(paused, ActionPauseWrites, ActionResumeWrites)
+		return ifElse(paused, ActionPauseWrites, ActionResumeWrites)
 	}
-	return either(paused, ActionPauseSchedule, ActionResumeSchedule)
+	return ifElse(paused, ActionPauseSchedule, ActionResumeSchedule)
 }
 
-func either(first bool, yes, no string) string {
+func ifElse(first bool, yes, no string) string {
 	if first {
 		return yes
 	}
@@ -198,7 +200,7 @@ var (
 // lazyAudit is a stored row that a query examines.
 type lazyAudit struct{ record string }
 
-func (*lazyAudit) forget() {} // the index holds the record anyway
+func (*lazyAudit) forget() {} // the store holds the record anyway
 
 func (r *lazyAudit) text(at ...protowire.Number) string {
 	text := r.record

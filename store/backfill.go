@@ -11,8 +11,9 @@ import (
 )
 
 // A backfill runs past due times of some jobs, and the chains after them. Its executions have a
-// lane of their own, which is served last, and the lowest rank, so they only use what the runs of
-// today leave. A record counts them, as they soon leave the history.
+// lane of their own, which is served last, and the lowest rank, so they only use capacity that
+// today's runs leave free. The backfill's record counts its executions, as they soon leave the
+// history.
 
 const (
 	// backfillMax is how many due times one backfill may run: as many as one decision fires.
@@ -25,8 +26,8 @@ const (
 	backfillRank = 255
 )
 
-// PlanBackfill returns the command for a request. jobs are those that it names, in order; nil for
-// one that does not exist. The error is NotFound or Invalid.
+// PlanBackfill returns the command for a request. jobs are the jobs that the request names, in
+// order, with nil for a job that does not exist. The error is NotFound or Invalid.
 func PlanBackfill(jobs []*Definition, request *orrerypb.StartBackfillRequest, now time.Time) (*orrerypb.StartBackfill, error) {
 	command, total := &orrerypb.StartBackfill{Request: request}, 0
 	for i, def := range jobs {
@@ -41,7 +42,7 @@ func PlanBackfill(jobs []*Definition, request *orrerypb.StartBackfillRequest, no
 		case request.Parallel > 1 && overlapOf(def, true) != orrery.OverlapAllow:
 			return nil, orrery.Invalidf("backfill of %q: parallel %d needs overlap: allow", name, request.Parallel)
 		}
-		dues, err := def.Schedule.Backfill(orrery.Date(request.FromDate), orrery.Date(request.ToDate), now)
+		dues, err := backfillDues(def, request, now)
 		if err != nil {
 			return nil, orrery.Invalidf("backfill of %q: %v", name, err)
 		}
@@ -63,7 +64,24 @@ func PlanBackfill(jobs []*Definition, request *orrerypb.StartBackfillRequest, no
 	return command, nil
 }
 
-// valuesFor returns the values of a backfill without those that only its other jobs declare.
+// backfillDues returns the due times of a job that a request asks for, in order. Before the day of the job's creation,
+// an @every continues backwards.
+func backfillDues(def *Definition, request *orrerypb.StartBackfillRequest, now time.Time) ([]time.Time, error) {
+	s, from := def.Schedule, orrery.Date(request.FromDate)
+	if from < s.DateOf(wire.Time(def.Record.CreatedNs)) {
+		s = s.Reaching((from - 1).Start(s.Zone()))
+	}
+	dues, err := s.Backfill(from, orrery.Date(request.ToDate), now)
+	if err != nil || len(request.Dates) == 0 {
+		return dues, err
+	}
+	if dues = slices.DeleteFunc(dues, func(due time.Time) bool { return !slices.Contains(request.Dates, int32(s.DateOf(due))) }); len(dues) == 0 {
+		return nil, orrery.Invalidf("none of the %d dates has a due time", len(request.Dates))
+	}
+	return dues, nil
+}
+
+// valuesFor returns a backfill's values for one job: it leaves out parameters that only the other jobs declare.
 func valuesFor(def *Definition, jobs []*Definition, values *orrerypb.Values) *orrerypb.Values {
 	given := orrery.Given{Values: maps.Clone(values.GetPlain()), Sealed: maps.Clone(values.GetSealed())}
 	for _, other := range jobs {
@@ -135,8 +153,8 @@ func (c *transaction) trimBackfills() bool {
 	return false
 }
 
-// openBackfill writes the record of a new backfill. It lists the jobs that run after the given
-// ones too, as others may wait for them.
+// openBackfill writes the record of a new backfill. The record also lists the jobs that run after
+// the given ones, as other jobs may wait for those.
 func (c *transaction) openBackfill(id uint64, command *orrerypb.StartBackfill, jobs []*job) {
 	b := &orrerypb.BackfillRecord{Id: id, Request: command.Request, CreatedNs: c.at, Author: c.author}
 	for i, j := range jobs {
@@ -196,6 +214,9 @@ func (c *transaction) countInBackfill(j *job, x *execution) {
 	c.updateBackfill(x.Backfill, func(b *orrerypb.BackfillRecord) {
 		part := addPart(b, j)
 		b.Open--
+		if i, known := slices.BinarySearch(part.FailedDates, x.Date); !known && c.raisedTo(versionGate) && leavesDateUndone(x) {
+			part.FailedDates = slices.Insert(part.FailedDates, i, x.Date)
+		}
 		switch orrery.Outcome(x.Outcome) {
 		case orrery.OutcomeSkipped:
 			part.Skipped++
@@ -207,8 +228,26 @@ func (c *transaction) countInBackfill(j *job, x *execution) {
 		default:
 			part.Failed++
 		}
-		part.Ends = withEnd(part.Ends, x)
+		if !c.droppedWithBackfill(x) {
+			part.Ends = withEnd(part.Ends, x)
+		}
 	})
+}
+
+// leavesDateUndone reports whether a closed execution was meant to succeed, and did not.
+func leavesDateUndone(x *execution) bool {
+	notMeant := []orrery.Reason{orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonOver, orrery.ReasonDeleted}
+	return x.Outcome != uint32(orrery.OutcomeSucceeded) && !slices.Contains(notMeant, orrery.Reason(x.Reason))
+}
+
+// stopOnFailure cancels the backfill of a closed execution, if that has failed and the request says so.
+func (c *transaction) stopOnFailure(x *execution) {
+	if !isFailure(x.Outcome) || !c.raisedTo(versionGate) {
+		return
+	}
+	if b := loadBackfill(c.t, x.Backfill); b.GetRequest().GetStopOnFailure() && b.Cancelled == nil && b.Open > 0 {
+		c.cancelBackfill(&orrerypb.CancelBackfill{Id: b.Id})
+	}
 }
 
 // reviewBackfill ends a backfill in which nothing is left to run. Executions that still wait for
@@ -250,7 +289,8 @@ func (c *transaction) stopBackfill(b *orrerypb.BackfillRecord, stop func(*execut
 	c.reviewBackfill(b.Id)
 }
 
-// cancelBackfill cancels what has not started. Runs that may finish still start the jobs after them.
+// cancelBackfill cancels the executions that have not started. Runs that are allowed to finish still
+// start their dependents.
 func (c *transaction) cancelBackfill(command *orrerypb.CancelBackfill) *orrerypb.Answer {
 	b := loadBackfill(c.t, command.Id)
 	switch {
@@ -276,6 +316,12 @@ func (c *transaction) cancelBackfill(command *orrerypb.CancelBackfill) *orrerypb
 // cancelledWithBackfill reports whether the cancellation of its backfill ended an execution.
 func (c *transaction) cancelledWithBackfill(x *execution) bool {
 	return x.Outcome == uint32(orrery.OutcomeCancelled) && loadBackfill(c.t, x.Backfill).GetCancelled() != nil
+}
+
+// droppedWithBackfill reports whether an execution was cancelled with its backfill before it started. That is no outcome
+// of its job or its date.
+func (c *transaction) droppedWithBackfill(x *execution) bool {
+	return c.raisedTo(versionGate) && len(x.Slots) == 0 && c.cancelledWithBackfill(x)
 }
 
 // backfills lists backfills, newest first.

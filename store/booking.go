@@ -17,8 +17,7 @@ import (
 //
 //	waits ──time, room──▶ has an execution ──closed──▶ done ──a week──▶ forgotten
 //
-// Only the leader knows whether a pause is in force, so bookings start by its commands alone: Book
-// itself, or Fire.
+// Bookings start by the leader's commands, Book itself or Fire, and in the place of a backfill's next run.
 
 const (
 	// MaxBookings is the maximum number of bookings in a cluster, including those that are done.
@@ -30,9 +29,9 @@ const (
 	// bookingOverhead is the memory of a booking's two rows, without its key and record.
 	bookingOverhead = 220
 
-	// bookedAhead is how many booked runs of a job may wait for members: enough to keep a cluster
+	// maxBookedAhead is how many booked runs of a job may wait for members: enough to keep a cluster
 	// busy, and few enough not to crowd out other jobs.
-	bookedAhead = 100
+	maxBookedAhead = 100
 
 	// bookingsListed is the maximum number of bookings in an answer: with their values, it fits a message.
 	bookingsListed = 500
@@ -46,19 +45,25 @@ func (c *transaction) book(command *orrerypb.Book) *orrerypb.Answer {
 		return refuse(orrery.NotFound, "no job %q", request.GetName())
 	}
 	key, former := request.Key, loadBooking(c.t, j.Uid, request.Key)
+	if former == nil && request.OtherKey != "" && c.raisedTo(versionGate) {
+		if other := loadBooking(c.t, j.Uid, request.OtherKey); other != nil && other.Member == request.Member {
+			key, former = request.OtherKey, other
+		}
+	}
 	answer := &orrerypb.Answer{Uid: j.Uid, Version: j.Version, Key: key, Execution: former.GetExecution()}
-	replaces := former.GetDated() && isWaiting(former) && former.AtNs > c.at
+	postpones := c.raisedTo(versionGate) && former.GetSource() == "" && request.Source == "" && request.AtNs > c.at
+	replaces := isWaiting(former) && (former.Dated && former.AtNs > c.at || postpones)
 	if former != nil && !replaces && !c.s.knobs["forget-booking-key"] {
 		return answer
 	}
-	if refused := cmp.Or(c.check(j.Name, j, 0, command.Base), refuseElsewhere(j)); refused != nil {
+	if refused := cmp.Or(c.checkJobVersion(j.Name, j, 0, command.Base), refuseElsewhere(j)); refused != nil {
 		return refused
 	}
 	b := &orrerypb.Booking{
 		AtNs: cmp.Or(request.AtNs, c.at), Dated: request.AtNs != 0, Date: command.Date,
 		Values: request.Values, Source: request.Source, Member: request.Member, Author: c.author,
 	}
-	mayStart := !command.Paused && !c.revised && !c.meta.Paused
+	mayStart := !command.Paused && !c.revised && !c.meta.Paused && !c.isPaused(j)
 	startsNow := mayStart && enabled(j.JobState) && hasRoom(j.JobState, j.def) && b.AtNs <= c.at && !isDue(j.BookedNs, c.at)
 	switch {
 	case c.isOver(j):
@@ -71,7 +76,7 @@ func (c *transaction) book(command *orrerypb.Book) *orrerypb.Answer {
 		return answer
 	}
 	c.setBooking(j, key, b)
-	c.emitJob(j, &orrerypb.Event{Kind: EventBooked, Name: key, DueNs: b.AtNs, Reason: either(replaces, string(orrery.ReasonReplaced), "")})
+	c.emitJob(j, &orrerypb.Event{Kind: EventBooked, Name: key, DueNs: b.AtNs, Reason: ifElse(replaces, string(orrery.ReasonReplaced), "")})
 	if startsNow {
 		c.startBookings(j, 1)
 	}
@@ -86,11 +91,11 @@ func isWaiting(b *orrerypb.Booking) bool { return b != nil && b.Execution == 0 &
 
 // hasRoom reports whether a booking of a job could start now, without queuing or being skipped.
 func hasRoom(j *orrerypb.JobState, def *Definition) bool {
-	return j.BookedAhead < bookedAhead && mayStart(j, def, overlapOf(def, true), laneCurrent)
+	return j.BookedAhead < maxBookedAhead && mayStart(j, def, overlapOf(def, true), laneCurrent)
 }
 
 // startBookings turns up to limit due bookings of a job into executions, and reports whether there was one.
-// Those past the start deadline need no room, as they are skipped.
+// Bookings past the start deadline need no room, as they are skipped.
 func (c *transaction) startBookings(j *job, limit uint32) (some bool) {
 	for ; limit > 0 && enabled(j.JobState) && (isDue(j.BookedNs, c.at) || j.BookedNs != 0 && c.s.knobs["book-early"]); limit-- {
 		late := j.def.Job.StartDeadline > 0 && c.at > after(j.BookedNs, int64(j.def.Job.StartDeadline))
@@ -121,6 +126,12 @@ func (c *transaction) startBookings(j *job, limit uint32) (some bool) {
 	return some
 }
 
+// startBookingFirst gives a job's room to a booking that is due, before the next run of a backfill takes it. It reports
+// whether there was one.
+func (c *transaction) startBookingFirst(j *job) bool {
+	return c.raisedTo(versionGate) && !c.meta.Paused && !c.isPaused(j) && !j.justPaused && c.startBookings(j, 1)
+}
+
 // endBooking marks the booking of a closed execution as done.
 func (c *transaction) endBooking(j *job, x *execution) {
 	if x.Booking == "" {
@@ -132,8 +143,8 @@ func (c *transaction) endBooking(j *job, x *execution) {
 	}
 }
 
-// cancelBooking removes a booking that waits. The key of a source is kept as done, or the source would
-// book it again.
+// cancelBooking removes a booking that waits. A booking made by a trigger is kept as done, or the
+// trigger would book its key again.
 func (c *transaction) cancelBooking(command *orrerypb.CancelBooking) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
 	if j == nil {
@@ -176,7 +187,7 @@ func bookingIndexKey(uid uint64, key string, b *orrerypb.Booking) string {
 	if b.Execution != 0 && b.Outcome == 0 {
 		return ""
 	}
-	return either(isWaiting(b), bookedSpace, spentSpace) + number(uid) + "/" + instant(b.AtNs) + key
+	return ifElse(isWaiting(b), bookedSpace, doneSpace) + number(uid) + "/" + instant(b.AtNs) + key
 }
 
 // setBooking replaces a booking, with its index key and counters. nil deletes it.
@@ -213,8 +224,8 @@ func bookingSize(key, record string) uint64 {
 
 // bookingMarks are the positions of a job in the indices of jobs with bookings; 0 is none.
 type bookingMarks struct {
-	wake   int64 // when the first one can start or be skipped
-	forget int64 // since when the oldest has been done; 1 if the job is deleted, so that all are dropped
+	wake   int64 // when its first booking can start or be skipped
+	forget int64 // when its oldest done booking ended; 1 if the job is deleted, so that all are dropped
 	done   int64 // how many are done
 }
 
@@ -228,7 +239,7 @@ func marksOf(t *tx, j *orrerypb.JobState, def *Definition) (m bookingMarks) {
 	if m.done = int64(j.BookingsDone); j.Deleted && j.Bookings+j.BookingsDone > 0 {
 		m.forget = 1
 	} else if m.done > 0 {
-		m.forget, _ = firstBooking(t, spentSpace, j.Uid)
+		m.forget, _ = firstBooking(t, doneSpace, j.Uid)
 	}
 	switch {
 	case j.BookedNs == 0 || !enabled(j):
@@ -249,28 +260,28 @@ func (c *transaction) markBookings(j *job) {
 	if to.wake > 1 && j.PausedBy == "" && c.s.knobs["book-early"] {
 		to.wake = 1
 	}
-	c.move(wakeKey, j.Uid, from.wake, to.wake)
-	c.move(forgetKey, j.Uid, from.forget, to.forget)
-	c.move(mostKey, j.Uid, from.done, to.done)
+	c.moveInIndex(wakeKey, j.Uid, from.wake, to.wake)
+	c.moveInIndex(forgetKey, j.Uid, from.forget, to.forget)
+	c.moveInIndex(doneCountKey, j.Uid, from.done, to.done)
 	j.marks, j.BookedWakeNs, j.SpentNs = to, to.wake, to.forget
 	if to.wake != 0 && (from.wake == 0 || to.wake < from.wake) {
 		c.emitJob(j, &orrerypb.Event{Kind: EventBookingsDue, NextNs: to.wake})
 	}
 }
 
-// dropBooking forgets the booking of a job that has been done longest, or else one that waits.
+// dropBooking forgets a job's oldest done booking or, if there is none, its first waiting one.
 func (c *transaction) dropBooking(j *job) {
-	_, done := firstBooking(c.t, spentSpace, j.Uid)
+	_, done := firstBooking(c.t, doneSpace, j.Uid)
 	_, waiting := firstBooking(c.t, bookedSpace, j.Uid)
 	c.setBooking(j, cmp.Or(done, waiting), nil)
 	c.markBookings(j)
 	c.releaseJob(j)
 }
 
-// makeSpaceForBooking drops done bookings of the jobs that have most, until another one fits.
+// makeSpaceForBooking drops done bookings, from the jobs that have the most, until another booking fits.
 func (c *transaction) makeSpaceForBooking() bool {
 	for c.t.kv.count(bookingSpace) >= c.s.maxBookings || c.meta.BookingBytes >= bookingBytesKept {
-		uid, some := lastID(c.t, mostSpace)
+		uid, some := lastID(c.t, doneCountSpace)
 		if !some {
 			return false
 		}
@@ -291,7 +302,7 @@ func surplusBookings(t *tx, f *orrerypb.Forget) (uid uint64, ok bool) {
 	return 0, false
 }
 
-// redateBookings keeps bookings without a time due after a step back of the clock.
+// redateBookings keeps bookings due after a step back of the clock, if they were made for "now" and not for a time.
 func (c *transaction) redateBookings(now, latest int64) {
 	var keys []string
 	c.t.scan(bookedSpace, "", func(key, _ string) bool {
@@ -324,8 +335,8 @@ func startedBookings(t *tx) map[[2]string]string {
 	return started
 }
 
-// settleBookings adds the keys that have run in the replaced state as done, unless the backup has run them too.
-func (c settling) settleBookings() {
+// settleBookings records as done the bookings that have run in the replaced state, unless the backup has run them too.
+func (c backupTransaction) settleBookings() {
 	started := c.as.Work.bookings
 	for _, id := range slices.SortedFunc(maps.Keys(started), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
 		j := c.jobNamed(id[0])
@@ -347,13 +358,14 @@ var (
 	bookingOutcome   = fieldOf((*orrerypb.Booking)(nil), "outcome")
 )
 
-// BookedJob is a job with bookings that can start, or are too late to.
+// BookedJob is a job with bookings that can start, or have passed their start deadline.
 type BookedJob struct {
 	NextDue
 	Due int // how many of them one command should start at most
 }
 
-// Booked returns jobs with up to about limit due bookings, earliest first, and when the next one has any, or zero.
+// Booked returns the jobs with due bookings, earliest first, up to about limit bookings in all. next is when
+// another job has a due booking, or zero.
 func (s *State) Booked(now time.Time, limit int) (jobs []BookedJob, next time.Time) {
 	if s.kv.count(wakeSpace) == 0 {
 		return nil, next
@@ -368,7 +380,7 @@ func (s *State) Booked(now time.Time, limit int) (jobs []BookedJob, next time.Ti
 			job, prefix := BookedJob{NextDue: s.nextDue(t, j)}, bookedSpace+number(j.Uid)+"/"
 			t.scan(prefix, "", func(key, _ string) bool {
 				job.Due++
-				return job.Due < bookedAhead && timeOf(prefix, key) <= now.UnixNano()
+				return job.Due < maxBookedAhead && timeOf(prefix, key) <= now.UnixNano()
 			})
 			jobs, limit = append(jobs, job), limit-job.Due
 			return true
@@ -395,7 +407,7 @@ func (q query) bookings(req *orrerypb.ListBookingsRequest, r *orrerypb.Response)
 		return nil
 	}
 	j, limit := loadJob(q.t, uid), int(min(cmp.Or(req.Limit, bookingsListed), bookingsListed))
-	prefix := either(req.Done, spentSpace, bookedSpace) + number(uid) + "/"
+	prefix := ifElse(req.Done, doneSpace, bookedSpace) + number(uid) + "/"
 	q.t.scan(prefix, prefix+instant(req.AfterNs)+req.AfterKey+"\x00", func(key, _ string) bool {
 		if r.Cut = len(r.Bookings) == limit; !r.Cut {
 			show(key[len(prefix)+16:])

@@ -12,12 +12,12 @@ import (
 
 func TestAHundredBookedRunsWaitForMembers(t *testing.T) {
 	s := scripted(t, "put a")
-	for i := range bookedAhead + 5 {
+	for i := range maxBookedAhead + 5 {
 		s.run(fmt.Sprint("book a k", i))
 	}
 	s.run("assign 1 on=m1")
 	s.run("start a")
-	if _, j := s.state.InForce("a"); j.Open != bookedAhead+1 || j.Bookings != 4 {
+	if _, j := s.state.InForce("a"); j.Open != maxBookedAhead+1 || j.Bookings != 4 {
 		t.Errorf("%d executions are open, and %d bookings wait", j.Open, j.Bookings)
 	}
 }

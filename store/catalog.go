@@ -20,7 +20,7 @@ type Catalog struct {
 
 	calendars     *orrery.Calendars
 	plans         map[string]*orrery.PausePlan // by ref; without those that this server cannot read
-	jobs, members orrery.Pauses                // the same, by whom they affect
+	jobs, members orrery.Pauses                // the same plans: the pauses of jobs, and those of members
 	unreadable    map[string]string            // why the other pauses cannot be read, by name
 	pausesUsing   map[string][]string          // names of pauses, by the ref of a calendar
 	scopes        map[string]*orrery.Scope     // by name
@@ -80,8 +80,8 @@ func loadCatalog(t *tx, meta *orrerypb.StateMeta) *Catalog {
 	return NewCatalog(source)
 }
 
-// with returns the catalog after a change of one definition; without versions it is deleted. Only
-// what depends on it is parsed again.
+// with returns the catalog after a change of one definition; nil versions delete it. Only the
+// definitions that depend on it are parsed again.
 func (c *Catalog) with(meta *orrerypb.StateMeta, kind, name string, versions []namedVersion) *Catalog {
 	if c == nil {
 		c = NewCatalog(&orrerypb.Catalog{})
@@ -114,7 +114,7 @@ func (c *Catalog) mergeCalendars() {
 	c.calendars = orrery.MergeCalendars(sets...)
 }
 
-// parsePauses parses the pauses, except those that are known.
+// parsePauses parses the pauses. It reuses the plans in known, by ref.
 func (c *Catalog) parsePauses(known map[string]*orrery.PausePlan) {
 	c.plans, c.pausesUsing, c.jobs, c.members = map[string]*orrery.PausePlan{}, map[string][]string{}, nil, nil
 	c.unreadable = map[string]string{}
@@ -229,8 +229,8 @@ func (c *Catalog) Move(jobs ...*orrerypb.MovedDue) *orrerypb.Command {
 // the rest. Each version of a calendar applies to the due times after it was written, so an edit
 // neither adds past due times nor removes them, however far the job is behind.
 //
-// If head differs from the one in j, it must be moved before it is decided. def is the job's current
-// version; its Schedule is returned as it is if that is nil.
+// If head differs from the head in j, the job must be moved there before it is decided. def is the
+// job's current version; if its Schedule is nil, so is s.
 func (c *Catalog) Timeline(def *Definition, j *orrerypb.JobState) (s *orrery.Schedule, head time.Time) {
 	head = wire.Time(dueOf(j))
 	s = def.Schedule.Reaching(head)
@@ -246,7 +246,7 @@ func (c *Catalog) Timeline(def *Definition, j *orrerypb.JobState) (s *orrery.Sch
 		if at < from || from == 0 {
 			break
 		}
-		if former := def.under(c.config(c.calendarsBefore(def, at))).Schedule; former != nil {
+		if former := def.withSettings(c.config(c.calendarsBefore(def, at))).Schedule; former != nil {
 			s = former.Then(wire.Time(at), s)
 		}
 	}
@@ -262,8 +262,8 @@ func (c *Catalog) LastEdit(def *Definition) time.Time {
 	return wire.Time(slices.Max(append(edits, def.Record.UpdatedNs)))
 }
 
-// edits returns when the calendars of a job were written, ascending, and the first such time after
-// a revision, or the maximum.
+// edits returns when the calendars of a job were written, ascending. unseen is the first of these
+// times whose edit is later than revision, or math.MaxInt64.
 func (c *Catalog) edits(def *Definition, revision uint64) (all []int64, unseen int64) {
 	unseen = math.MaxInt64
 	for _, name := range def.calendars {

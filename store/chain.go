@@ -38,7 +38,7 @@ func (c *transaction) chain(x *execution) {
 		if tree.Repaired && slices.Contains(tree.Decided, uid) && !c.s.knobs["repair-runs-twice"] {
 			continue
 		}
-		if len(needs) == 1 && needs[0].On.Matches(orrery.Outcome(x.Outcome)) && !(needs[0].On == orrery.NeedSuccess && partly(x)) {
+		if len(needs) == 1 && needs[0].On.Matches(orrery.Outcome(x.Outcome)) && !(needs[0].On == orrery.NeedSuccess && c.partiallyFailed(x)) {
 			c.queueChild(tree, x, child, x.Id, tree.Ended[len(tree.Ended)-1:])
 		}
 	}
@@ -54,8 +54,8 @@ func loadTree(t *tx, root uint64) *orrerypb.TreeRecord {
 	return load[orrerypb.TreeRecord](t, treeKey(root))
 }
 
-// saveTree writes a tree, or deletes one that has nothing left to run or to repair. A closed one is
-// part of the history.
+// saveTree writes a tree, or deletes one that has nothing left to run or to repair. A closed tree
+// counts toward the size of the history.
 func (c *transaction) saveTree(tree *orrerypb.TreeRecord) {
 	key := treeKey(tree.Root)
 	if was, _ := c.t.get(key); peekNumber(was, treeOpen) == 0 {
@@ -76,7 +76,7 @@ func (c *transaction) saveTree(tree *orrerypb.TreeRecord) {
 func (c *transaction) tree(x *execution) (*orrerypb.TreeRecord, []uint64) {
 	dependents := dependentIDs(c.t, x.JobName)
 	if c.raisedTo(versionOwnChildren) && c.job(x.Uid).Deleted {
-		dependents = nil // they need the job that has the name now
+		dependents = nil // the dependents belong to the job that has the name now
 	}
 	if c.cancelledWithBackfill(x) {
 		dependents = nil
@@ -181,6 +181,17 @@ func outputOf(x *orrerypb.ExecutionRecord) []byte {
 	return output[:min(len(output), orrery.MaxChainOutput)]
 }
 
+// outboxOf returns the decisions that are due for a job.
+func outboxOf(t *tx, child uint64) (rows []*orrerypb.OutboxRow) {
+	t.scan(outboxSpace, "", func(key, _ string) bool {
+		if lastNumber(key) == child {
+			rows = append(rows, load[orrerypb.OutboxRow](t, key))
+		}
+		return true
+	})
+	return rows
+}
+
 // runAfter takes a decision from the outbox and carries it out: the child runs subject to its
 // overlap policy, or a skipped execution records why it does not.
 func (c *transaction) runAfter(key *orrerypb.OutboxKey) *orrerypb.Answer {
@@ -204,7 +215,7 @@ func (c *transaction) runAfter(key *orrerypb.OutboxKey) *orrerypb.Answer {
 		c.admit(j, x, nil)
 		c.reviewBackfill(x.Backfill)
 	}
-	return created(j, x)
+	return createdExecution(j, x)
 }
 
 // takeFromOutbox removes a row, and returns its child with a new execution, or nil if there is
@@ -254,10 +265,10 @@ func (c *transaction) checkNeeds(definition *orrerypb.Job) *orrerypb.Answer {
 	return c.checkRoots([]string{definition.Name}, after)
 }
 
-// afterWrite returns the definition that a job has after a write, or nil if it does not exist then.
+// An afterWrite returns the definition that a job has after a write, or nil if it does not exist then.
 type afterWrite func(name string) *orrerypb.Job
 
-func (w afterWrite) needs(name string) []string { return needed(w(name).GetNeeds()) }
+func (w afterWrite) needs(name string) []string { return namesOfNeeds(w(name).GetNeeds()) }
 
 // stored returns the current definition of a job, or nil.
 func (c *transaction) stored(name string) *orrerypb.Job {
@@ -285,7 +296,9 @@ func (c *transaction) checkCycle(name string, after afterWrite) *orrerypb.Answer
 	if cycle := orrery.FindCycle(name, after.needs); cycle != nil {
 		return refuse(orrery.Invalid, "the needs of %q lead back to it: %s", name, c.joinShown(cycle, " needs "))
 	}
-	both := func(name string) []string { return append(after.needs(name), needed(after(name).GetWaitFor())...) }
+	both := func(name string) []string {
+		return append(after.needs(name), namesOfNeeds(after(name).GetWaitFor())...)
+	}
 	if cycle := orrery.FindCycle(name, both); cycle != nil {
 		return refuse(orrery.Invalid, "job %q would wait for itself: %s", name, c.joinShown(cycle, " after "))
 	}

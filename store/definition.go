@@ -12,8 +12,8 @@ type Definition struct {
 	Record *orrerypb.JobRecord
 	Job    orrery.Job // with its defaults; Timezone and Compat are as written: the zero value is the cluster's
 
-	// Schedule uses the cluster's settings. It is nil, with the reason in Unreadable, if this
-	// server's zone data does not support it, unlike that of the server that accepted the job.
+	// Schedule uses the cluster's settings. It is nil, with the reason in Unreadable, if this server's
+	// zone data lack a zone that the server that accepted the job knew.
 	Schedule   *orrery.Schedule
 	Unreadable error
 	Zone       string            // the cluster's zone that Schedule was parsed with; "": not parsed yet
@@ -23,16 +23,16 @@ type Definition struct {
 
 	elsewhere bool     // Job.Elsewhere, in a state that knows pings
 	calendars []string // that the job names
-	refs      []string // of these, and of the resources that it uses
+	refs      []string // of those calendars, and of the resources that the job uses
 }
 
 // versionsCached is how many decoded versions are cached: enough for all jobs due in the same
 // minute on a large cluster, 10 MB at most.
 const versionsCached = 4096
 
-// versions caches decoded versions of jobs with the clock algorithm: versions used since the
+// versionCache caches decoded versions of jobs with the clock algorithm: versions used since the
 // last pass are spared once. It only affects performance.
-type versions struct {
+type versionCache struct {
 	at   map[[2]uint64]int // uid, version → position in dial
 	dial []cached
 	hand int
@@ -44,7 +44,7 @@ type cached struct {
 	used bool
 }
 
-func (v *versions) get(uid, version uint64) *Definition {
+func (v *versionCache) get(uid, version uint64) *Definition {
 	i, ok := v.at[[2]uint64{uid, version}]
 	if !ok {
 		return nil
@@ -53,7 +53,7 @@ func (v *versions) get(uid, version uint64) *Definition {
 	return v.dial[i].def
 }
 
-func (v *versions) put(def *Definition) {
+func (v *versionCache) put(def *Definition) {
 	id := [2]uint64{def.Record.Uid, def.Record.Version}
 	if v.at == nil {
 		v.at = make(map[[2]uint64]int)
@@ -74,7 +74,7 @@ func (v *versions) put(def *Definition) {
 }
 
 // drop removes a version that the state no longer keeps.
-func (v *versions) drop(uid, version uint64) {
+func (v *versionCache) drop(uid, version uint64) {
 	i, ok := v.at[[2]uint64{uid, version}]
 	if !ok {
 		return
@@ -89,7 +89,7 @@ func (v *versions) drop(uid, version uint64) {
 	v.hand = min(v.hand, max(last-1, 0))
 }
 
-func (v *versions) clear() { *v = versions{} }
+func (v *versionCache) clear() { *v = versionCache{} }
 
 // define decodes a version. Its schedule is parsed on demand, as applying entries does not need
 // it.
@@ -108,8 +108,8 @@ func define(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
 	return def
 }
 
-// define is like the function, under the state's settings and version. Until it knows pings,
-// "elsewhere" names a plugin like any other, and brings no defaults.
+// define is like the function define, under the state's settings and version. Until the state knows
+// pings, "elsewhere" names a plugin like any other, and brings no defaults.
 func (s *State) define(record *orrerypb.JobRecord) *Definition {
 	def := define(record, s.compat())
 	if def.Job.Elsewhere() && !s.knowsPings() {
@@ -122,7 +122,7 @@ func (s *State) define(record *orrerypb.JobRecord) *Definition {
 
 // Define returns the version in a record, with its schedule under the given settings.
 func Define(record *orrerypb.JobRecord, c orrery.ClusterConfig) *Definition {
-	return define(record, c.Compat).under(c)
+	return define(record, c.Compat).withSettings(c)
 }
 
 // Base returns the base to name in a write that was computed from this version; d may be nil.
@@ -133,8 +133,8 @@ func (d *Definition) Base() *orrerypb.JobBase {
 	return &orrerypb.JobBase{Uid: d.Record.Uid, Version: d.Record.Version}
 }
 
-// under returns the version with its schedule under the given settings.
-func (d *Definition) under(c orrery.ClusterConfig) *Definition {
+// withSettings returns the version with its schedule under the given settings.
+func (d *Definition) withSettings(c orrery.ClusterConfig) *Definition {
 	c = c.WithDefaults()
 	if len(d.calendars) == 0 {
 		c.Calendars = nil
@@ -157,7 +157,7 @@ func (s *State) definition(t *tx, uid, version uint64) *Definition {
 	if record == nil {
 		return nil
 	}
-	def := s.define(s.shown(t, record))
+	def := s.define(s.withLegacy(t, record))
 	s.versions.put(def)
 	return def
 }
@@ -165,13 +165,13 @@ func (s *State) definition(t *tx, uid, version uint64) *Definition {
 // compat returns the rules for jobs that set none.
 func (s *State) compat() orrery.Compat { return orrery.Compat(s.meta.GetConfig().GetCompat()) }
 
-// scheduled is like definition, with the schedule parsed.
-func (s *State) scheduled(t *tx, uid, version uint64) *Definition {
+// withSchedule is like definition, with the schedule parsed.
+func (s *State) withSchedule(t *tx, uid, version uint64) *Definition {
 	def := s.definition(t, uid, version)
 	if def == nil {
 		return nil
 	}
-	read := def.under(s.Config())
+	read := def.withSettings(s.Config())
 	if read != def {
 		s.versions.dial[s.versions.at[[2]uint64{uid, version}]].def = read
 	}

@@ -14,14 +14,14 @@ import (
 // their texts, and then gave later jobs and executions other ids. Its own entries refer to those
 // ids, so a log that it has continued only fits the state that it computed.
 //
-// Whether it has continued a log shows only later. So from the first job that it treats
-// differently, a server applies each entry to a second state as well, by that release's rules,
-// until the version is raised. If that release raised it, the cluster has lived with the second
-// state, and that one stays. Confirmed writes that only the other state has are reported. They are
-// not repeated: the job may have been replaced by now, and would run twice.
+// Whether that release has continued a log shows only later. So from the first job that it treats
+// differently, a server applies each entry to a second state as well, the twin, by that release's
+// rules, until the version is raised. If that release raised the version, the cluster has been
+// running on the twin, so the twin stays. Confirmed writes that only the discarded state has are
+// reported. They are not repeated: the job may have been replaced by now, and would run twice.
 //
-// The leader hands its report to the raise to version 7, which stores it. It ends for each job
-// that is written or deleted, and for all with a note.
+// The leader puts its report into the command that raises the version to 7, which stores it. A job
+// leaves the report when it is written or deleted; a note dismisses the whole report.
 
 // EventWriteDropped reports a confirmed write of a job that the state lacks, with the time of that
 // write. Only servers that replay the write emit it.
@@ -34,8 +34,8 @@ const (
 	// droppedTracked bounds the jobs whose writes are tracked: as many as a cluster is designed for.
 	droppedTracked = 100_000
 
-	// droppedKept and droppedBytesKept bound the report, which must fit into one entry. Beyond the
-	// bytes, it has names without definitions. Events name all.
+	// droppedKept and droppedBytesKept bound the report, which must fit into one entry. Beyond
+	// droppedBytesKept, the report has names without definitions. The events name every job.
 	droppedKept      = 2000
 	droppedBytesKept = 512 << 10
 )
@@ -68,14 +68,14 @@ func hasDisputed(t *tx) (found bool) {
 }
 
 // rulesOfVersion6 reports whether the rules apply that the release with version 6 applied at every version.
-func (s *State) rulesOfVersion6() bool { return s.meta.Version >= versionUngated || s.ungated }
+func (s *State) rulesOfVersion6() bool { return s.meta.Version >= versionUngated || s.isTwin }
 
 // needsTwin reports whether the second state must begin before an entry.
 func (s *State) needsTwin(e *orrerypb.Entry) bool {
 	if s.twin != nil || s.offers < versionReplay || s.noHistory || s.rulesOfVersion6() {
 		return false
 	}
-	return s.disputed || slices.ContainsFunc(e.Commands, func(c *orrerypb.Command) bool {
+	return s.hasDisputedJob || slices.ContainsFunc(e.Commands, func(c *orrerypb.Command) bool {
 		return disputed(c.GetPutJob().GetJob()) || s.hasLaterFields(c)
 	})
 }
@@ -92,7 +92,7 @@ func (s *State) beginTwin() {
 			})
 		})
 	})
-	s.twin = &twin{State: &State{offers: s.offers, ungated: true}, ownLacks: map[string]int64{}, twinLacks: map[string]int64{}, whole: map[string]*orrerypb.Job{}}
+	s.twin = &twin{State: &State{offers: s.offers, isTwin: true}, ownLacks: map[string]int64{}, twinLacks: map[string]int64{}, whole: map[string]*orrerypb.Job{}}
 	s.twin.adopt(records, s.index, s.term)
 }
 
@@ -113,7 +113,7 @@ func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 	for i, c := range e.Commands {
 		own, other, cut := s.tookEffect(answers[i]), s.tookEffect(twinAnswers[i]), s.hasLaterFields(c)
 		track(t.twinLacks, c, other, own)
-		// What this state has refused for good, an earlier release has refused too.
+		// If this state has refused a write for good, so has the earlier release.
 		track(t.ownLacks, c, own, other && orrery.Code(answers[i].Code) == orrery.Unavailable)
 		for _, name := range replacedJobs(c) {
 			if own {
@@ -152,7 +152,8 @@ func isRaiseByVersion6(c *orrerypb.Command) bool {
 	return c.GetRaiseVersion().GetVersion() == versionUngated && c.GetRaiseVersion().GetOffered() == 0
 }
 
-// track updates the writes that a state lacks, after a command took effect here, or there.
+// track updates the writes that a state lacks. here says whether the command took effect in that
+// state, and there whether it did in the other.
 func track(lacks map[string]int64, c *orrerypb.Command, here, there bool) {
 	names := replacedJobs(c)
 	switch {
@@ -188,16 +189,16 @@ func replacedJobs(c *orrerypb.Command) (names []string) {
 	return names
 }
 
-// compareJobs returns the writes that kept lacks and that make a difference, by job.
+// compareJobs returns, by job, the writes that the state kept lacks, if they make a difference.
 func (t *twin) compareJobs(kept, other *State, lacks map[string]int64) (dropped []*orrerypb.DroppedWrite) {
 	for _, name := range slices.Sorted(maps.Keys(lacks)) {
-		confirmed := proto.CloneOf(other.written(name))
+		confirmed := proto.CloneOf(other.currentJob(name))
 		if whole := t.whole[name]; whole != nil {
 			confirmed = whole
 		} else if confirmed != nil && kept == t.State {
 			confirmed.Legacy = true // an earlier release wrote it
 		}
-		if !sameDefinition(kept.written(name), confirmed) {
+		if !sameDefinition(kept.currentJob(name), confirmed) {
 			dropped = append(dropped, &orrerypb.DroppedWrite{Job: name, AtNs: lacks[name], Deleted: confirmed == nil, Definition: confirmed})
 		}
 	}
@@ -213,8 +214,8 @@ func sameDefinition(a, b *orrerypb.Job) bool {
 	return proto.Equal(a, b)
 }
 
-// written returns the current definition of a job, or nil.
-func (s *State) written(name string) *orrerypb.Job {
+// currentJob returns the current definition of a job, or nil.
+func (s *State) currentJob(name string) *orrerypb.Job {
 	if def, _ := s.InForce(name); def != nil {
 		return def.Record.Job
 	}
@@ -254,7 +255,7 @@ func (s *State) RecallDropped(dropped []*orrerypb.DroppedWrite) { s.recalled = d
 
 func droppedKey(job string) string { return droppedSpace + job }
 
-// storeDropped stores the leader's report, without the jobs that are as confirmed by now.
+// storeDropped stores the leader's report, without the jobs that by now match their confirmed write.
 func (c *transaction) storeDropped(dropped []*orrerypb.DroppedWrite) {
 	for _, d := range dropped {
 		if now := c.stored(d.Job); (now == nil) != d.Deleted || now != nil && !sameDefinition(now, d.Definition) {

@@ -22,7 +22,7 @@ type upgraded struct {
 func newUpgraded(t *testing.T) *upgraded {
 	u := &upgraded{t: t, own: newScript(), sixth: newScript()}
 	t.Cleanup(func() { _, _ = u.own.state.Close(), u.sixth.state.Close() })
-	u.sixth.state.ungated = true
+	u.sixth.state.isTwin = true
 	u.lead(u.own, "raise-version 5", "put before")
 	u.own.putAs(1, "put one", withTemplate)
 	u.sixth.propose(u.own.last)
@@ -156,7 +156,7 @@ func TestTheReportOfDroppedWritesFitsAnEntry(t *testing.T) {
 func TestFieldsThatTheLeaderDidNotKnowAreReported(t *testing.T) {
 	for _, continued := range []bool{false, true} {
 		u := &upgraded{t: t, own: newScript(), sixth: newScript()}
-		u.sixth.state.ungated = true
+		u.sixth.state.isTwin = true
 		u.lead(u.own, "raise-version 5")
 		if got := u.own.putAs(1, "put a params=n:1 waits=nobody", func(*orrerypb.Job) {}); !strings.HasPrefix(got, "done uid 1") {
 			t.Errorf("the entry is answered %s", got)

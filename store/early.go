@@ -11,9 +11,10 @@ import (
 )
 
 // A run is early if its due time is ahead again after the cluster's time has stepped back. It does not
-// repeat by itself (see fired.go). The job names such runs for a day, so that a person can ask for that.
+// repeat by itself (see fired.go). The job lists such runs for a day, so that a user can ask to repeat
+// them.
 
-// earlyKept is for how long after the last of their due times: longer than a night.
+// earlyKept is how long early runs are listed after the last of their due times: longer than a night.
 const earlyKept = int64(24 * time.Hour)
 
 // EarlyRuns returns the first and last due time of a job's early runs, or zeros if there are no recent ones. If the
@@ -25,7 +26,7 @@ func EarlyRuns(j *orrerypb.JobState, now time.Time) (first, last time.Time) {
 	return wire.Time(j.Early[0].FromNs), wire.Time(firedSpans(j.Early).last())
 }
 
-// RanEarly reports whether a due time is among those.
+// RanEarly reports whether a due time is among the early runs of a job.
 func RanEarly(j *orrerypb.JobState, due int64) bool { return firedSpans(j.GetEarly()).has(due) }
 
 func recentlyEarly(j *orrerypb.JobState, now int64) bool {
@@ -60,7 +61,7 @@ func (c *transaction) markEarly(j *job) {
 	}
 }
 
-// undecide makes a job's future due times undecided again, if next is the first of them.
+// undecide makes a job's future due times undecided again, if next is a decided due time in the future.
 func (c *transaction) undecide(j *job, next int64) bool {
 	if !c.raisedTo(versionSetClock) || next <= c.at || next > j.LastDecidedNs {
 		return false
@@ -124,7 +125,7 @@ func (c *transaction) rerunEarly(command *orrerypb.RerunEarly, request string) *
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}
-	if refused := c.check(command.Job, j, 0, command.Base); refused != nil {
+	if refused := c.checkJobVersion(command.Job, j, 0, command.Base); refused != nil {
 		return refused
 	}
 	if !recentlyEarly(j.JobState, c.at) {
@@ -164,4 +165,9 @@ func (c *transaction) keepEarly(early map[string]firedSpans) {
 			c.saveJob(j)
 		}
 	}
+}
+
+// claimedByPing reports whether the last decided due time of a job is ahead only because a ping may come a minute early.
+func claimedByPing(j *job, now int64) bool {
+	return j.def.Job.Elsewhere() && j.LastDecidedNs-now <= int64(time.Minute)
 }

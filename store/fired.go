@@ -10,18 +10,19 @@ import (
 
 // A due time that has fired never fires again, whatever clocks do. After the cluster's time steps
 // back, a job's head returns to the present, so that due times that were only skipped are due again.
-// It then meets those that have fired, and passes over them. To tell the two apart, each job
-// records what it has fired. Its history would not do: it may be short, or cleared.
+// The head then reaches due times that have fired, and passes over them. To tell the two apart, each
+// job records what it has fired. Its history would not do: it may be short, or cleared.
 
-// maxFiredSpans bounds that record. A span ends where due times were skipped or the job was written,
-// so most jobs have one. Beyond the bound, two spans are joined, and due times between them may count as fired.
+// maxFiredSpans bounds a job's record of fired due times. A span ends where due times were skipped or the job
+// was written, so most jobs have one. Beyond the bound, two spans are joined, and due times between them may
+// count as fired.
 const maxFiredSpans = 16
 
 // firedSpans is a set of times, as spans in the order of their starts. They may overlap.
 type firedSpans []*orrerypb.FiredSpan
 
-// HasFired reports whether a job has fired a due time, so that it will not fire it again. It may
-// be wrong about one that was skipped long ago, or between many other skips.
+// HasFired reports whether a job has fired a due time, so that it will not fire it again. It may be
+// wrong about a due time that was skipped long ago, or between many other skips.
 func HasFired(j *orrerypb.JobState, due int64) bool { return firedSpans(j.GetFired()).has(due) }
 
 func (all firedSpans) has(at int64) bool {
@@ -73,8 +74,8 @@ func gcd(a, b int64) int64 {
 	return a
 }
 
-// with adds spans. Beyond the bound it closes the gap that is smallest for its distance from now: a
-// recent jump of the clock outlives last year's holidays.
+// with adds spans. Beyond maxFiredSpans it closes the gap that is smallest for its distance from
+// now: a recent jump of the clock outlives last year's holidays.
 func (all firedSpans) with(now int64, more ...*orrerypb.FiredSpan) firedSpans {
 	all = append(all, more...)
 	slices.SortStableFunc(all, func(a, b *orrerypb.FiredSpan) int { return cmp.Compare(a.FromNs, b.FromNs) })
@@ -135,7 +136,8 @@ func (c *transaction) beginDecision(j *job) {
 	}
 }
 
-// takeFire records that a due time fires, or reports false if it has before. previous is the one decided before it.
+// takeFire records that a due time fires, or reports false if it has before. previous is the due time that was
+// decided before it.
 func (c *transaction) takeFire(j *job, previous, due int64) bool {
 	if HasFired(j.JobState, due) {
 		return c.s.knobs["fire-again"] || c.s.knobs["fire-without-check"]
@@ -146,8 +148,8 @@ func (c *transaction) takeFire(j *job, previous, due int64) bool {
 	return true
 }
 
-// addFired records a due time. It extends the span that ends with the previous one, unless a write came between
-// them: the job may have been disabled, or have had another schedule.
+// addFired records a due time. It extends the span that ends with the previous due time, unless the job was
+// written in between: the job may have been disabled, or have had another schedule.
 func (c *transaction) addFired(j *job, previous, due int64) {
 	point, written := newSpan(due, due, 0), j.def.Record.UpdatedNs
 	for i, s := range slices.Backward(j.Fired) {

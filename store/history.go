@@ -25,8 +25,8 @@ func (c *transaction) closeIfDone(x *execution) {
 	c.close(x, outcome, c.closeReason(x, worst))
 }
 
-// severity orders the outcomes of slots: the highest is that of the execution. So it only counts
-// as skipped if no slot started.
+// severity orders the outcomes of slots: the execution gets the highest. So an execution only
+// counts as skipped if no slot started.
 func severity(slot *orrerypb.SlotRecord) int {
 	switch orrery.Outcome(slot.Outcome) {
 	case orrery.OutcomeCancelled:
@@ -82,9 +82,9 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 		c.save(x)
 	}
 	end := c.endOf(j, x)
-	c.count(j, x)
+	c.countEnd(j, x)
 	c.countDay(outcome)
-	c.s.ends.add(c.at, endKind{x.Scope, outcome})
+	c.s.endCounts.add(c.at, endKind{x.Scope, outcome})
 	c.emitClosed(x)
 	c.countInBackfill(j, x)
 	if x.SkippedToNs == 0 { // a gap of due times is not an end
@@ -95,10 +95,11 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	}
 	c.recordEnd(j, x)
 	c.trim(j)
-	if outcome == orrery.OutcomeSucceeded && !partly(x) && c.fulfils(j, x) {
+	if outcome == orrery.OutcomeSucceeded && !c.partiallyFailed(x) && c.completesEphemeral(j, x) {
 		c.retire(j)
 	}
 	c.releaseVersion(j, x.JobVersion)
+	c.stopOnFailure(x)
 	c.release(j)
 	c.reviewBackfill(x.Backfill)
 }
@@ -118,16 +119,16 @@ func took(x *orrerypb.ExecutionRecord) (longest int64) {
 	return longest
 }
 
-// count adds an end to the counters of a job. Skips do not count, as the job did not run.
-func (c *transaction) count(j *job, x *execution) {
+// countEnd adds an end to the counters of a job. Skips do not count, as the job did not run.
+func (c *transaction) countEnd(j *job, x *execution) {
 	outcome := orrery.Outcome(x.Outcome)
-	if outcome == orrery.OutcomeSkipped {
+	if outcome == orrery.OutcomeSkipped || c.droppedWithBackfill(x) {
 		return
 	}
 	if isFailure(x.Outcome) {
 		c.s.jobIndex.streaks.add(failure{uid: j.Uid, at: c.at, first: !isFailure(j.LastOutcome)})
 	}
-	successes, errors := tallied(x)
+	successes, errors := c.counterIncrements(x)
 	j.LastOutcome, j.Partly = uint32(outcome), successes > 0 && errors > 0
 	j.SuccessCount += successes
 	j.ErrorCount += errors
@@ -226,7 +227,7 @@ func (c *transaction) keepSkip(j *job, x *execution) {
 	j.LastSkipNs = c.at
 	created := x.share == share{} // by the command that skips it
 	_, parent := firstID(c.t, edgePrefix(j.Name))
-	if last := c.execution(j.LastSkip); created && !parent && last != nil && continues(last.ExecutionRecord, x.ExecutionRecord) {
+	if last := c.execution(j.LastSkip); created && !parent && last != nil && extendsSkip(last.ExecutionRecord, x.ExecutionRecord) {
 		last.SkippedToNs = max(x.DueNs, x.SkippedToNs)
 		last.Skips++
 		last.ClosedNs, last.ClosedIndex = x.ClosedNs, x.ClosedIndex
@@ -243,14 +244,14 @@ func (c *transaction) keepSkip(j *job, x *execution) {
 	c.saveJob(j)
 }
 
-// continues reports whether a skip follows the last one directly, with the same reason and
+// extendsSkip reports whether a skip follows the last one directly, with the same reason and
 // blocker. last_skip shows that no other execution came in between.
-func continues(last, x *orrerypb.ExecutionRecord) bool {
+func extendsSkip(last, x *orrerypb.ExecutionRecord) bool {
 	return x.DueNs > last.DueNs && x.Cause == last.Cause && orrery.CauseKind(x.Cause) == orrery.CauseScheduled &&
 		x.Reason == last.Reason && x.Blocker == last.Blocker && x.Pause == last.Pause && x.JobVersion == last.JobVersion
 }
 
-// trim cuts a job's history to its limit. That of a deleted job just expires.
+// trim cuts a job's history to its limit. The history of a deleted job only expires.
 func (c *transaction) trim(j *job) {
 	for c.setSkipsApart(j); !j.Deleted && !c.s.noHistory; {
 		id, ok := c.surplus(j)
@@ -287,14 +288,14 @@ func (c *transaction) surplus(j *job) (id uint64, ok bool) {
 // clearHistory deletes the closed executions of a job and resets its counters and latest
 // outcomes. Open executions stay, and count when they end.
 //
-// It drops as many as a job may keep, as an edit that shortens the history does.
+// Its cost is bounded by the job's history limit, like that of an edit that shortens the history.
 func (c *transaction) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}
 	past := pastIDs(c.t, j.Uid)
-	if len(past) == 0 && !counts(j) {
+	if len(past) == 0 && !hasCounts(j) {
 		return &orrerypb.Answer{Uid: j.Uid, Version: j.Version}
 	}
 	for _, id := range past {
@@ -309,183 +310,5 @@ func (c *transaction) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Ans
 	return changedJob(j)
 }
 
-// counts reports whether a job has any record of how its executions ended.
-func counts(j *job) bool { return j.LastOutcome != 0 || j.SuccessCount+j.ErrorCount+j.SkipCount > 0 }
-
-// forgetBatch is how many records one Forget drops: about a millisecond's work, so that it
-// does not delay other entries.
-const forgetBatch = 1000
-
-// forget drops what retention no longer keeps, up to the total limit: expired jobs, then the
-// oldest history, answers and audit rows. The answer says whether there is more.
-func (c *transaction) forget(command *orrerypb.Forget) *orrerypb.Answer {
-	limit := command.Limit
-	if limit == 0 {
-		limit = forgetBatch
-	}
-	var jobs, records, more uint32
-	for _, expired := range command.Expired[:min(len(command.Expired), int(limit))] {
-		if c.expire(expired) {
-			jobs++
-		}
-	}
-	c.flush() // update the history's size first
-	for ; ; records++ {
-		id, ok := surplusHistory(c.t, c.meta, command)
-		if !ok {
-			break
-		}
-		if records == limit {
-			more++
-			break
-		}
-		c.drop(c.execution(id))
-	}
-	dropped := records
-	for ; ; records++ {
-		key, ok := surplusRequest(c.t, c.meta, command)
-		if !ok {
-			break
-		}
-		if records >= limit {
-			more++
-			break
-		}
-		c.forgetRequest(key)
-	}
-	for ; ; records++ {
-		key, ok := surplusAudit(c.t, command)
-		if !ok {
-			break
-		}
-		if records >= limit {
-			more++
-			break
-		}
-		c.t.del(key)
-	}
-	for ; ; records++ {
-		uid, ok := surplusBookings(c.t, command)
-		if !ok {
-			break
-		}
-		if records >= limit {
-			more++
-			break
-		}
-		c.dropBooking(c.job(uid))
-	}
-	if dropped > 0 {
-		c.emit(&orrerypb.Event{Kind: EventHistoryForgotten, Count: uint64(dropped)})
-	}
-	return &orrerypb.Answer{Changed: c.forgetPauses(command)+jobs+records > 0, More: more}
-}
-
-// expire deletes a job that is over, unless it changed, or has work, dependents or undecided
-// due times.
-func (c *transaction) expire(expired *orrerypb.ExpiredJob) bool {
-	j := c.job(expired.Uid)
-	if j == nil || j.Version != expired.Version || !over(c.t, j.JobState, expiryOf(j.JobState, j.def, c.keepsExpired()), c.at) {
-		return false
-	}
-	c.remove(j, orrery.ReasonDeleted)
-	return true
-}
-
-// over reports whether a job is past its expiry and nothing depends on it any more.
-func over(t *tx, j *orrerypb.JobState, expiry, now int64) bool {
-	due := dueOf(j)
-	if expiry == 0 || expiry > now || j.Open > 0 || (due != 0 && due <= now) {
-		return false
-	}
-	_, needed := firstID(t, edgePrefix(j.Name))
-	return !needed
-}
-
-// surplusHistory returns the oldest closed execution if it is too old or the total history too
-// large.
-func surplusHistory(t *tx, meta *orrerypb.StateMeta, f *orrerypb.Forget) (id uint64, ok bool) {
-	t.scan(closedSpace, "", func(key, _ string) bool {
-		id = lastNumber(key)
-		ok = timeOf(closedSpace, key) < f.ClosedBeforeNs || f.HistoryMaxBytes > 0 && meta.HistoryBytes > f.HistoryMaxBytes
-		return false
-	})
-	return id, ok
-}
-
-// surplusRequest returns the index key of the oldest request if it is too old or there are too
-// many.
-func surplusRequest(t *tx, meta *orrerypb.StateMeta, f *orrerypb.Forget) (asked string, ok bool) {
-	t.scan(askedSpace, "", func(key, _ string) bool {
-		asked = key
-		ok = timeOf(askedSpace, key) < f.RequestsBeforeNs || f.RequestsKept > 0 && meta.Requests > uint64(f.RequestsKept)
-		return false
-	})
-	return asked, ok
-}
-
-// forgetRequest drops an answer and raises the floor above it: retries of older requests get
-// the answer Unknown.
-func (c *transaction) forgetRequest(asked string) {
-	id := asked[len(askedSpace)+17:]
-	c.t.del(asked)
-	c.t.del(requestKey(id))
-	c.meta.Requests--
-	c.meta.RequestFloorNs = max(c.meta.RequestFloorNs, timeOf(askedSpace, asked)+1)
-}
-
-// expiredBatch is how many expired jobs one Forget names.
-const expiredBatch = 100
-
-// Retention returns the command that drops what is too old or too much at now, by the current
-// settings, or nil. If one command is not enough, call it again.
-func (s *State) Retention(now time.Time) *orrerypb.Forget {
-	config := s.Config()
-	f := &orrerypb.Forget{
-		ClosedBeforeNs:   now.Add(-config.HistoryMaxAge).UnixNano(),
-		HistoryMaxBytes:  config.HistoryMaxBytes,
-		RequestsBeforeNs: now.Add(-config.RequestsMaxAge).UnixNano(),
-		RequestsKept:     int64(config.RequestsKept),
-		AuditBeforeNs:    now.Add(-AuditMaxAge).UnixNano(),
-		Limit:            forgetBatch,
-		EndedPauses:      s.catalog.endedPauses(now),
-		Revision:         s.meta.Revision,
-	}
-	if s.kv.count(forgetSpace) > 0 {
-		f.BookingsBeforeNs = now.Add(-orrery.BookingKept).UnixNano()
-	}
-	var history, requests, audit, bookings bool
-	s.kv.view(func(t *tx) {
-		_, history = surplusHistory(t, s.meta, f)
-		_, requests = surplusRequest(t, s.meta, f)
-		_, audit = surplusAudit(t, f)
-		_, bookings = surplusBookings(t, f)
-		f.Expired = s.expired(t, now.UnixNano())
-	})
-	if !history && !requests && !audit && !bookings && len(f.Expired)+len(f.EndedPauses) == 0 {
-		return nil
-	}
-	return f
-}
-
-// expired returns the ephemeral jobs to delete after a success, before version 3; see
-// apply_job.go. Jobs past their expires_at stay, as they do in later versions, although servers of
-// version 2 delete them. Jobs with work or dependents are examined again each time; there are few.
-func (s *State) expired(t *tx, now int64) []*orrerypb.ExpiredJob {
-	var expired []*orrerypb.ExpiredJob
-	t.scan(expirySpace, "", func(key, _ string) bool {
-		if timeOf(expirySpace, key) > now || len(expired) == expiredBatch {
-			return false
-		}
-		j := loadJob(t, lastNumber(key))
-		done := j.SuccessCount > 0 && s.definition(t, j.Uid, j.Version).Record.Job.Ephemeral
-		if !done && !s.knobs["expiry-deletes"] {
-			return true
-		}
-		if over(t, j, timeOf(expirySpace, key), now) {
-			expired = append(expired, &orrerypb.ExpiredJob{Uid: j.Uid, Version: j.Version})
-		}
-		return true
-	})
-	return expired
-}
+// hasCounts reports whether a job has any record of how its executions ended.
+func hasCounts(j *job) bool { return j.LastOutcome != 0 || j.SuccessCount+j.ErrorCount+j.SkipCount > 0 }

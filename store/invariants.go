@@ -134,6 +134,8 @@ func (a *checker) read() {
 		case droppedSpace:
 			readRecord(a, key, value, new(orrerypb.DroppedWrite), func(d *orrerypb.DroppedWrite) string { return droppedKey(d.Job) })
 			a.must(a.s.meta.Version >= versionReplay, "%s exists in a state of version %d", key, a.s.meta.Version)
+		case inForceKey + "/":
+			a.must(value != "" && a.s.meta.Version >= versionGate, "the pauses in force are empty, or exist in a state of version %d", a.s.meta.Version)
 		case walkSpace:
 			a.must(a.s.catalog != nil, "%s exists although there never was a named definition", key)
 		case auditSpace:
@@ -301,14 +303,14 @@ func (a *checker) checkBackfills() {
 		delete(a.backfills, b.Id)
 	}
 	delete(a.backfills, 0)
-	a.must(a.s.meta.Awaiting == all.awaiting && a.s.meta.BackfillsWaiting == all.backfillsWaiting, "the totals of waiting executions are not those of %+v", all)
+	a.must(a.s.meta.Awaiting == all.awaiting && a.s.meta.Held == all.held && a.s.meta.BackfillsWaiting == all.backfillsWaiting, "the totals of waiting executions are not those of %+v", all)
 	a.must(len(a.backfills) == 0, "backfills %v have executions but no record", slices.Sorted(maps.Keys(a.backfills)))
 }
 
 // checkJob compares one job with its executions and indices.
 func (a *checker) checkJob(j *orrerypb.JobState) {
 	counted := share{
-		open: j.Open, waiting: j.Waiting, awaiting: j.Awaiting, serial: j.Serial, serialWaiting: j.SerialWaiting,
+		open: j.Open, waiting: j.Waiting, awaiting: j.Awaiting, held: j.Held, serial: j.Serial, serialWaiting: j.SerialWaiting,
 		backfills: j.Backfills, backfillsWaiting: j.BackfillsWaiting, bookedAhead: j.BookedAhead, kept: j.Kept, skips: j.SkipsKept,
 	}
 	a.must(counted == a.shares[j.Uid], "job %q counts %+v, and has %+v", j.Name, counted, a.shares[j.Uid])
@@ -332,6 +334,7 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 	a.must(!j.Disabled || j.NextNs == 0, "job %q is disabled and has a next due time", j.Name)
 	a.checkHistory(j, def)
 	a.checkOverlap(j, def)
+	a.checkHolds(j, def)
 	_, needed := firstID(a.t, edgePrefix(j.Name))
 	a.must(!j.Over || j.NextNs == 0 && needed && def.Record.Job.Ephemeral, "job %q is over but is due, not needed or not ephemeral", j.Name)
 	a.must(j.Version-j.Oldest < versionsKept || j.Oldest == 0, "job %q keeps its versions from %d to %d", j.Name, j.Oldest, j.Version)
@@ -399,7 +402,7 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 		a.must(full || !mayStart(j, def, overlapOf(def, ends), laneBackfill), "job %q: a backfill waits that may start", j.Name)
 	}
 	for _, id := range openIDs(a.t, j.Uid) {
-		if x := loadExecution(a.t, id); x.JobVersion != j.Version || def.asDkron() && orrery.CauseKind(x.Cause) == orrery.CauseManual {
+		if x := loadExecution(a.t, id); x.JobVersion != j.Version || x.Revision > 0 || def.asDkron() && orrery.CauseKind(x.Cause) == orrery.CauseManual {
 			return
 		}
 	}
@@ -409,6 +412,17 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	}
 	a.must(limit == 0 || j.Open-j.Waiting <= limit, "job %q: %d executions run, its overlap policy allows %d", j.Name, j.Open-j.Waiting, limit)
 	a.must(j.Serial-j.SerialWaiting <= 1, "job %q: %d catch-ups run at once", j.Name, j.Serial-j.SerialWaiting)
+}
+
+// checkHolds checks that exactly those executions of a job are held that must be.
+func (a *checker) checkHolds(state *orrerypb.JobState, def *Definition) {
+	c, j := newTransaction(a.s, a.t), &job{JobState: state, def: def}
+	for _, id := range openIDs(a.t, j.Uid) {
+		if x := c.execution(id); len(x.Slots) == 0 && !awaitsJobs(x.ExecutionRecord) {
+			wait, pause := c.holdOf(j, x)
+			a.must(x.Held == string(wait) && x.HeldBy == pause, "execution %d is held for %q, want %q %s", id, x.Held, wait, pause)
+		}
+	}
 }
 
 // checkUses checks a job against its calendars and its pause. If one has changed since the job was
@@ -457,7 +471,7 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 	a.must(j.Bookings == waiting && j.BookingsDone == done && j.BookedNs == first, "job %q has %d waiting bookings from %d on, and %d done; it counts others", j.Name, waiting, first, done)
 	m := storedMarks(j)
 	a.must(m == marksOf(a.t, j, a.s.definition(a.t, j.Uid, j.Version)), "job %q has the wrong positions for its bookings: %+v", j.Name, m)
-	for key, at := range map[string]int64{wakeKey(m.wake, j.Uid): m.wake, forgetKey(m.forget, j.Uid): m.forget, mostKey(m.done, j.Uid): m.done} {
+	for key, at := range map[string]int64{wakeKey(m.wake, j.Uid): m.wake, forgetKey(m.forget, j.Uid): m.forget, doneCountKey(m.done, j.Uid): m.done} {
 		if at != 0 {
 			a.want[key] = ""
 		}
@@ -486,7 +500,7 @@ func (a *checker) checkNamed() {
 
 func (a *checker) checkRequests() {
 	for _, r := range a.requests {
-		a.want[askedKey(r.IssuedNs, r.RequestId)] = ""
+		a.want[requestAgeKey(r.IssuedNs, r.RequestId)] = ""
 	}
 }
 
@@ -502,7 +516,7 @@ func (a *checker) checkJobIndex() {
 	} {
 		a.must(slices.Equal(sets[0], sets[1]), "the index of %s jobs has %v, want %v", name, sets[0], sets[1])
 	}
-	for uid, k := range is.known {
+	for uid, k := range is.searchable {
 		j := &lazyJob{q: query{s: a.s, t: a.t}, uid: uid}
 		a.must(k.text == j.searchText(k, func(_, value string) string { return value }), "job %d has a stale search text", uid)
 	}
@@ -549,7 +563,7 @@ func (a *checker) checkIndices() {
 // plus returns the sum of two shares.
 func (s share) plus(o share) share {
 	return share{
-		open: s.open + o.open, waiting: s.waiting + o.waiting, awaiting: s.awaiting + o.awaiting,
+		open: s.open + o.open, waiting: s.waiting + o.waiting, awaiting: s.awaiting + o.awaiting, held: s.held + o.held,
 		backfills: s.backfills + o.backfills, backfillsWaiting: s.backfillsWaiting + o.backfillsWaiting,
 		serial: s.serial + o.serial, serialWaiting: s.serialWaiting + o.serialWaiting, bookedAhead: s.bookedAhead + o.bookedAhead, kept: s.kept + o.kept, skips: s.skips + o.skips,
 	}

@@ -33,6 +33,10 @@ var Knobs = orrery.Knobs{
 	{Name: "ignore-wait-for", Component: "Store", Breaks: "a run does not wait for the jobs in wait_for"},
 	{Name: "wait-for-any-date", Component: "Store", Breaks: "an end on another date satisfies wait_for"},
 	{Name: "never-release", Component: "Store", Breaks: "the end of a job does not release the runs that wait for it"},
+	{Name: "first-end-closes-date", Component: "Store", Breaks: "an earlier success settles a date for which a run is still open"},
+	{Name: "start-in-pause", Component: "Store", Breaks: "a run that waits starts although its job is paused or disabled"},
+	{Name: "keep-old-version", Component: "Store", Breaks: "a run that waits does not follow an edit of its job"},
+	{Name: "pile-up", Component: "Store", Breaks: "due times wait for a resource without a bound"},
 	{Name: "chain-takes-today", Component: "Store", Breaks: "a chained run is for the day on which it starts, not for its parent's date"},
 	{Name: "backfill-before-tonight", Component: "Store", Breaks: "a due time is skipped because a backfill runs"},
 	{Name: "backfill-all-at-once", Component: "Store", Breaks: "a backfill starts as many runs as the overlap policy allows"},
@@ -91,10 +95,10 @@ func (p *Snapshot) mutate(knobs map[string]bool) {
 		p.without = append(p.without, outboxSpace)
 	}
 	if knobs["snapshot-forgets-requests"] {
-		p.without = append(p.without, requestSpace, askedSpace)
+		p.without = append(p.without, requestSpace, requestAgeSpace)
 	}
-	p.cut.blind = knobs["snapshot-of-now"]
-	p.unchecked = p.cut.blind || len(p.without) > 0
+	p.cut.keepsNothing = knobs["snapshot-of-now"]
+	p.unchecked = p.cut.keepsNothing || len(p.without) > 0
 }
 
 // keepOldRows copies records that only the former content has into the restored one. Indices

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -15,6 +16,10 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		filling  = "raise-version 6\n put a schedule=@daily\n at 100h\n fill a from=2 to=4\n"
 		promised = "raise-version 6\n put a schedule=0_2_*_*_* finish_by=07:00\n usually a 1h\n check\n"
 	)
+	piling := ""
+	for i := 1; i <= 11; i++ {
+		piling += fmt.Sprintf("at %ds\n fire a fires=%[1]ds next=%ds\n", i, i+1)
+	}
 	tests := map[string]struct {
 		commands string
 		notices  string
@@ -61,6 +66,11 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"late-twice":              {promised + "at 7h\n check", script},
 		"late-after-the-fact":     {promised + "at 6h30m\n check", script},
 		"late-though-started":     {promised + "at 5h30m\n run a date=1\n assign 6 on=m1\n at 6h15m\n check", script},
+
+		"first-end-closes-date": {"raise-version 7\n put a next=20s\n put b waits=a next=30s\n run a date=1\n work 1 ok\n at 30s\n fire a fires=20s date=1\n fire b fires=30s date=1", script},
+		"start-in-pause":        {"raise-version 7\n put a next=10s\n fire a fires=10s\n pause", script},
+		"keep-old-version":      {"raise-version 7\n put a\n run a\n put a retries=1", script},
+		"pile-up":               {"raise-version 7\n resource db 1\n put a uses=db:1 next=1s\n resource db 0\n" + piling, script},
 
 		"results-of-first-attempt": {"raise-version 6\n put a retries=1\n put b needs=a params=n:0\n run a\n work 1 fail results=n:1\n assign 1 on=m1 n=2\n done 1 ok results=n:2\n chain 1 b\n values 2", script},
 		"chain-forgets-params":     {"raise-version 6\n put a params=n:1\n put b needs=a params=n:0\n run a\n work 1 ok\n chain 1 b\n values 2", script},

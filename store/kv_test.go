@@ -56,7 +56,7 @@ type kvModel struct {
 
 type cutModel struct {
 	cut  *cut
-	want []former // what is still to be read, in order
+	want []formerValue // what is still to be read, in order
 }
 
 func (m *kvModel) mutate(t *rapid.T, tr *tx, model map[string]string) {
@@ -131,7 +131,7 @@ func (m *kvModel) Scan(t *rapid.T) {
 func (m *kvModel) Cut(t *rapid.T) {
 	c := cutModel{cut: m.kv.cut()}
 	for _, key := range slices.Sorted(maps.Keys(m.model)) {
-		c.want = append(c.want, former{key: key, value: m.model[key]})
+		c.want = append(c.want, formerValue{key: key, value: m.model[key]})
 	}
 	m.cuts = append(m.cuts, c)
 }

@@ -17,9 +17,9 @@ import (
 //
 // From version 7 on, new records need no inference. What Apply does never depends on Legacy.
 
-// shown returns a record as readers get it: with Legacy set if that applies and makes a difference. It does
+// withLegacy returns a record as readers get it: with Legacy set if that applies and makes a difference. It does
 // not modify its argument.
-func (s *State) shown(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
+func (s *State) withLegacy(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
 	if record == nil || record.LegacyKnown && !record.LegacyKept || record.Job.GetLegacy() || !dependsOnLegacy(record.Job) || !s.isLegacy(t, record) {
 		return record
 	}
@@ -73,8 +73,8 @@ func hasOlderAudit(t *tx) bool {
 	return row != nil && row.Author.GetWay() == ""
 }
 
-// raiseLegacy keeps what the inference needs to know about the version that the state was raised from.
-func (c *transaction) raiseLegacy(former uint32) {
+// migrateLegacy keeps what the inference needs to know about the version that the state was raised from.
+func (c *transaction) migrateLegacy(former uint32) {
 	if former == versionScopes && c.raisedTo(versionLegacy) {
 		c.meta.BeganAtSix = !hasOlderAudit(c.t)
 	}

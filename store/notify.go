@@ -12,10 +12,10 @@ import (
 // The kinds of notifications.
 const (
 	NotificationBefore = "before" // an execution starts: its first attempt is assigned
-	NotificationAfter  = "after"  // one that was not skipped has closed
+	NotificationAfter  = "after"  // an execution that was not skipped has closed
 	NotificationClosed = "closed" // likewise, in version 1: whether or not it is wanted
-	NotificationMissed = "missed" // one did not start in time
-	NotificationSlow   = "slow"   // one takes too long
+	NotificationMissed = "missed" // an execution did not start in time
+	NotificationSlow   = "slow"   // an execution takes too long
 	NotificationLate   = "late"   // a job's finish_by cannot hold; it is about no execution
 )
 
@@ -88,6 +88,9 @@ func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 	summary := &orrerypb.ExecutionRecord{
 		Id: x.Id, JobName: x.JobName, Cause: x.Cause, DueNs: x.DueNs, Date: x.Date, StartedNs: x.StartedNs, Outcome: x.Outcome, Reason: x.Reason,
 		SkippedToNs: x.SkippedToNs, Watch: x.Watch, WaitsFor: x.WaitsFor, Pause: x.Pause, Scope: x.Scope, Elsewhere: x.Elsewhere,
+	}
+	if c.raisedTo(versionGate) {
+		summary.Backfill, summary.Held, summary.HeldBy = x.Backfill, x.Held, x.HeldBy
 	}
 	if len(x.Slots) == 0 {
 		return summary
@@ -176,6 +179,8 @@ func (c *transaction) endOf(j *job, x *execution) orrery.Occasion {
 			o.News |= orrery.NewsMissed
 		}
 		c.addTrouble(j, o.News)
+	case x.Backfill != 0 && c.raisedTo(versionGate): // another date has not recovered by this
+		c.addTrouble(j, 0)
 	case o.Ended == orrery.OutcomeSucceeded && !c.otherIsSlow(j, x) && !c.s.knobs["forget-trouble"]:
 		o.Recovers, j.Trouble, j.MissedNs, j.Late = TroubleOf(j.JobState), 0, 0, nil
 	}
@@ -238,9 +243,9 @@ func makesUp(j *job, d *orrerypb.Decision) bool {
 	return j.def.Job.Misfire == orrery.MisfireOnce && len(d.Fires) > 0 && d.Fires[0].CatchUp
 }
 
-// watch sets how long a starting execution may run until it is slow, if that is known and
-// wanted. One that starts again after its attempt was withdrawn is not reported twice.
-func (c *transaction) watch(x *execution) {
+// startSlowTimer sets how long a starting execution may run until it is slow, if that is known and wanted.
+// An execution that starts again after its attempt was withdrawn is not reported twice.
+func (c *transaction) startSlowTimer(x *execution) {
 	if !c.raisedTo(versionNews) || x.Watch.GetSlow() {
 		return
 	}
@@ -249,7 +254,7 @@ func (c *transaction) watch(x *execution) {
 	if !own && members == orrery.AudienceNone {
 		return
 	}
-	if after, usual := notify.Slow(longest(c.job(x.Uid).JobState)); after > 0 {
+	if after, usual := notify.Slow(usualMaximum(c.job(x.Uid).JobState)); after > 0 {
 		x.Watch = &orrerypb.Watch{SetNs: c.at, Term: c.s.term, ForNs: int64(after), Usual: usual}
 		c.emitExecution(x, &orrerypb.Event{Kind: EventWatched, ForNs: x.Watch.ForNs})
 	}
@@ -258,17 +263,17 @@ func (c *transaction) watch(x *execution) {
 // minSamples is the number of successes needed to estimate a job's usual duration.
 const minSamples = 5
 
-// longest returns the 95th percentile of the durations of a job's recent successful attempts, or 0
+// usualMaximum returns the 95th percentile of the durations of a job's recent successful attempts, or 0
 // if there were too few.
-func longest(j *orrerypb.JobState) time.Duration {
+func usualMaximum(j *orrerypb.JobState) time.Duration {
 	if succeeded, _ := Ran(j); succeeded < minSamples {
 		return 0
 	}
 	return Quantile(j.Succeeded, 95)
 }
 
-// slow handles the leader's report that an execution takes too long.
-func (c *transaction) slow(command *orrerypb.Slow) *orrerypb.Answer {
+// reportSlow handles the leader's report that an execution takes too long.
+func (c *transaction) reportSlow(command *orrerypb.Slow) *orrerypb.Answer {
 	x := c.execution(command.Execution)
 	if x == nil || x.closed() || x.Watch == nil || x.Watch.Slow {
 		return unchanged()

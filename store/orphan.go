@@ -7,15 +7,12 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// An attempt is orphaned if another machine has taken its member's name. Its own machine may still
-// run it, but can no longer report. The leader declares it lost when its lease has run out. With
-// on_lost: wait there is no lease, so it stays open until a person cancels its execution.
+// An attempt is orphaned if another machine has taken its member's name. The original machine may
+// still run it, but can no longer report. The leader declares it lost when its lease has run out.
+// With on_lost: wait there is no lease, so it stays open until a person cancels its execution.
 
 // maxOrphansListed bounds the executions that a count names.
 const maxOrphansListed = 100
-
-// KnowsOrphans reports whether a state of that version records orphaned attempts.
-func KnowsOrphans(version uint32) bool { return version >= versionOrphans }
 
 // IsOrphaned reports whether a slot's attempt is open although its machine has lost its name.
 func IsOrphaned(slot *orrerypb.SlotRecord) bool {
@@ -29,11 +26,11 @@ func (c *transaction) markOrphan(command *orrerypb.MarkOrphan) *orrerypb.Answer 
 	}
 	x.Slots[i].Orphaned = !command.Undo
 	c.save(x)
-	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: either(command.Undo, EventAttemptFound, EventAttemptOrphaned)})
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: ifElse(command.Undo, EventAttemptFound, EventAttemptOrphaned)})
 	return &orrerypb.Answer{Changed: true}
 }
 
-// giveUpOrphans declares the orphaned attempts lost that wait for a person, who has now cancelled their execution.
+// giveUpOrphans declares orphaned attempts with on_lost: wait lost, after a user has cancelled their execution.
 func (c *transaction) giveUpOrphans(x *execution) (changed bool) {
 	for i, slot := range x.Slots {
 		if IsOrphaned(slot) && x.def.Job.OnLost == orrery.OnLostWait {

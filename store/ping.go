@@ -29,8 +29,8 @@ const (
 	// maxRunsElsewhere bounds the open runs of a job whose starts have run ids and no ends.
 	maxRunsElsewhere = 100
 
-	// bothSidesFor is how long a ping for a job that members run is reported: a daily job stays listed.
-	bothSidesFor = int64(25 * time.Hour)
+	// strayPingListedFor is how long a ping for a job that members run is reported: a daily job stays listed.
+	strayPingListedFor = int64(25 * time.Hour)
 )
 
 // ping records what a run elsewhere reports.
@@ -40,7 +40,7 @@ func (c *transaction) ping(command *orrerypb.Ping) *orrerypb.Answer {
 		return outdated("the job changed while its ping was computed")
 	}
 	if c.revised && decides(command.Decision) {
-		return revised()
+		return outdatedByRevision()
 	}
 	early := command.Decision.GetDueNs() > c.at
 	if !early {
@@ -63,7 +63,7 @@ func (c *transaction) ping(command *orrerypb.Ping) *orrerypb.Answer {
 	}
 	if x != nil {
 		answer.Execution, answer.Changed = x.Id, true
-		c.report(x, p)
+		c.recordPing(x, p)
 	}
 	return answer
 }
@@ -124,7 +124,7 @@ func (c *transaction) expected(j *job) *execution {
 }
 
 // admitElsewhere is the part of admit for pings, and reports whether it has dealt with the execution.
-// A new due time ends the wait for the previous one, even if members run the job by now.
+// A new due time ends the wait for the previous due time's ping, even if members run the job by now.
 func (c *transaction) admitElsewhere(j *job, x *execution) bool {
 	if former := c.expected(j); former != nil && hasDueTime(x) {
 		c.skipLate(former)
@@ -171,8 +171,8 @@ func (c *transaction) startElsewhere(j *job, command *orrerypb.Ping) *execution 
 	return x
 }
 
-// report adds the output of a ping to a running execution, and ends it if the ping says so.
-func (c *transaction) report(x *execution, p *orrerypb.PingRequest) {
+// recordPing adds the output of a ping to a running execution, and ends it if the ping says so.
+func (c *transaction) recordPing(x *execution, p *orrerypb.PingRequest) {
 	a := lastAttempt(x.Slots[0])
 	a.Result = withTail(&orrerypb.Result{
 		StartedNs: a.Result.StartedNs, Output: slices.Concat(a.Result.Output, p.Output), Truncated: a.Result.Truncated || p.Truncated,
@@ -195,7 +195,7 @@ func (c *transaction) report(x *execution, p *orrerypb.PingRequest) {
 func (c *transaction) endElsewhere(x *execution, how orrery.Outcome, reason orrery.Reason) {
 	a := lastAttempt(x.Slots[0])
 	a.EndedNs, a.Outcome, a.Reason = c.at, uint32(how), string(reason)
-	c.emitAttempt(x, 0, a, &orrerypb.Event{Kind: either(how == orrery.OutcomeLost, EventAttemptLost, EventAttemptEnded)})
+	c.emitAttempt(x, 0, a, &orrerypb.Event{Kind: ifElse(how == orrery.OutcomeLost, EventAttemptLost, EventAttemptEnded)})
 	c.afterAttempt(x, 0, how)
 }
 
@@ -234,9 +234,6 @@ func (c *transaction) checkUUIDs(puts []*orrerypb.PutJob, deletes []*orrerypb.De
 	return nil
 }
 
-// knowsPings reports whether the executor "elsewhere" has its meaning.
-func (s *State) knowsPings() bool { return s.rulesOfVersion6() }
-
 // migrateElsewhere adds the index keys that jobs lack whose executor was "elsewhere" before version 6:
 // their UUIDs, and the timers of their default deadlines.
 func (c *transaction) migrateElsewhere() {
@@ -267,16 +264,16 @@ func (s *State) NameOfUUID(hash string) (name string) {
 	return name
 }
 
-// maxBothSides is how many jobs onBothSides returns.
-const maxBothSides = 100
+// maxStrayPinged is how many jobs strayPinged returns.
+const maxStrayPinged = 100
 
-// onBothSides returns the names of jobs that members run and that were still pinged recently.
-func (q query) onBothSides(now int64) (names []string) {
+// strayPinged returns the names of jobs that members run and that were still pinged recently.
+func (q query) strayPinged(now int64) (names []string) {
 	q.s.jobIndex.strayPinged.Scan(func(uid uint64) bool {
-		if j := loadJob(q.t, uid); now-j.StrayPingNs < bothSidesFor && !j.Disabled && !q.hidesJob(uid) && !q.s.definition(q.t, uid, j.Version).Job.Elsewhere() {
+		if j := loadJob(q.t, uid); now-j.StrayPingNs < strayPingListedFor && !j.Disabled && !q.hidesJob(uid) && !q.s.definition(q.t, uid, j.Version).Job.Elsewhere() {
 			names = append(names, j.Name)
 		}
-		return len(names) < maxBothSides
+		return len(names) < maxStrayPinged
 	})
 	return names
 }

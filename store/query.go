@@ -1,10 +1,8 @@
 package store
 
 import (
-	"cmp"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -24,8 +22,8 @@ type query struct {
 // what is accepted, for invalid requests. Records in the response are shared and must not be
 // modified.
 //
-// What the request's author may not read does not exist, or is only named by its scope. The code is
-// forbidden if the author is no longer known.
+// Objects that the request's author may not read are treated as missing, or are named only by their
+// scope. The code is forbidden if the author is no longer known.
 //
 // Total is the length of a list before paging. Index is that of the last applied entry, in
 // every response; status also returns both pauses, the settings and the version.
@@ -137,24 +135,26 @@ func succeeded(t *tx, request string) *orrerypb.Answer {
 // maxReadyExamined is how many of the executions that wait for members are examined, oldest first.
 const maxReadyExamined = 1000
 
-// count returns totals: at a constant cost for the whole cluster, else at that of the open executions.
+// count returns totals. The cost is constant if the reader sees the whole cluster, and otherwise grows
+// with the open executions.
 func (q query) count(req *orrerypb.CountRequest) *orrerypb.Count {
 	c := &orrerypb.Count{
 		Jobs: uint64(q.countJobs()), Disabled: uint64(q.s.jobIndex.disabled.Len()), Bookings: uint64(q.s.kv.count(bookingSpace)),
-		Awaiting: q.s.meta.Awaiting, Backfills: q.s.meta.BackfillsWaiting,
+		Awaiting: q.s.meta.Awaiting, Paused: q.s.meta.Held, Backfills: q.s.meta.BackfillsWaiting,
 	}
 	count := func(space string) uint64 { return uint64(q.s.kv.count(space)) }
 	if !q.seesAll() {
 		count = func(space string) uint64 { return q.countExecutions(space, "") }
 		c.Disabled, c.Bookings = uint64(len(slices.DeleteFunc(q.s.jobIndex.disabled.Keys(), q.hidesJob))), 0
 		c.Awaiting, c.Backfills = q.countExecutions(queueSpace, "/"+laneAwaiting+"/"), q.countExecutions(queueSpace, "/"+laneBackfill+"/")
+		c.Paused = q.countExecutions(queueSpace, "/"+laneHeld+"/")
 	}
-	c.Running, c.Held, c.Ready = count(assignedSpace), count(queueSpace), count(readySpace)+count(linedSpace)
+	c.Running, c.Held, c.Ready = count(assignedSpace), count(queueSpace), count(readySpace)+count(inLineSpace)
 	c.Retrying = count(openSpace) - c.Running - c.Held - c.Ready - count(expectedSpace)
-	c.BothSides, c.Orphaned = q.onBothSides(req.NowNs), q.orphaned()
-	c.Held -= c.Awaiting + c.Backfills
-	c.Ends, c.Cut = q.s.ends.before(req.NowNs, q.sees)
-	c.Failures = q.s.ends.failuresBefore(req.NowNs, q.sees)
+	c.BothSides, c.Orphaned = q.strayPinged(req.NowNs), q.orphaned()
+	c.Held -= c.Awaiting + c.Paused + c.Backfills
+	c.Ends, c.Cut = q.s.endCounts.before(req.NowNs, q.sees)
+	c.Failures = q.s.endCounts.failuresBefore(req.NowNs, q.sees)
 	examined, at := 0, map[string]*orrerypb.ReadyJob{}
 	q.t.scan(readySpace, "", func(key, _ string) bool {
 		x := &lazyExecution{q: q, id: uint64(Turn(lastNumber(key)).Execution())}
@@ -196,143 +196,4 @@ func (q query) stats(req *orrerypb.StatsRequest, r *orrerypb.Response) error {
 	slices.Reverse(r.Days)
 	r.Total = uint64(q.s.kv.count(daySpace))
 	return nil
-}
-
-// list is a requested list: its source, filters and order. T is a record that is decoded
-// lazily.
-type list[T interface{ forget() }] struct {
-	// each calls fn for the candidates in index order until fn returns false.
-	each       func(descending bool, fn func(T) bool)
-	total      int             // of candidates
-	partial    bool            // each only yields the candidates up to the end of the page; total counts all
-	keep       []func(T) bool  // conditions that must all hold, cheap ones first
-	key        func(T) sortKey // nil: index order
-	show       func(T)         // receives the page, in order
-	descending bool            // exactly the reverse of ascending
-	page       page
-}
-
-// sortKey holds the values that order a record, major one first.
-type sortKey struct {
-	number int64
-	text   string
-	then   string
-}
-
-func (k sortKey) compare(other sortKey) int {
-	return cmp.Or(cmp.Compare(k.number, other.number), strings.Compare(k.text, other.text), strings.Compare(k.then, other.then))
-}
-
-// run shows the page and returns the length of the whole list.
-func (l *list[T]) run() (total uint64, err error) {
-	if l.key == nil {
-		return l.runByIndex()
-	}
-	return l.runSorted()
-}
-
-// runByIndex decodes only the records on the page, and what the conditions need; without
-// conditions it stops after the page.
-func (l *list[T]) runByIndex() (uint64, error) {
-	n := 0
-	l.each(l.descending, func(record T) bool {
-		if !l.keeps(record) {
-			return true
-		}
-		if l.page.has(n) {
-			l.show(record)
-		}
-		n++
-		return len(l.keep) > 0 || !l.page.ends(n)
-	})
-	if len(l.keep) == 0 {
-		n = l.total
-	}
-	return uint64(n), l.page.check(n)
-}
-
-// sorted is a record with its position.
-type sorted[T any] struct {
-	key      sortKey
-	position int // among the candidates: breaks ties, so that pages never overlap
-	record   T
-}
-
-func (l *list[T]) runSorted() (uint64, error) {
-	var all []sorted[T]
-	if len(l.keep) == 0 {
-		all = make([]sorted[T], 0, l.total)
-	}
-	l.each(false, func(record T) bool {
-		if l.keeps(record) {
-			all = append(all, sorted[T]{key: l.key(record), position: len(all), record: record})
-			record.forget() // the list may be long, and the page is short
-		}
-		return true
-	})
-	slices.SortFunc(all, func(a, b sorted[T]) int {
-		return cmp.Or(a.key.compare(b.key), cmp.Compare(a.position, b.position))
-	})
-	if l.descending {
-		slices.Reverse(all)
-	}
-	for n := range all {
-		if l.page.has(n) {
-			l.show(all[n].record)
-		}
-	}
-	n := len(all)
-	if l.partial {
-		n = l.total
-	}
-	return uint64(n), l.page.check(n)
-}
-
-func (l *list[T]) keeps(record T) bool {
-	for _, keep := range l.keep {
-		if !keep(record) {
-			return false
-		}
-	}
-	return true
-}
-
-// page is the requested part of a list; limit 0 means up to the end.
-type page struct{ start, limit uint64 }
-
-// has reports whether a position is on the page.
-func (p page) has(position int) bool {
-	return uint64(position) >= p.start && (p.limit == 0 || uint64(position)-p.start < p.limit)
-}
-
-// ends reports whether a position is past the page.
-func (p page) ends(position int) bool { return uint64(position) >= p.start && !p.has(position) }
-
-// check rejects a page that starts past the end of the list. One that starts exactly at the end
-// is empty, as clients that read page by page may ask for it.
-func (p page) check(total int) error {
-	if p.start > uint64(total) {
-		return orrery.Invalidf("list: start %d is past the %d results", p.start, total)
-	}
-	return nil
-}
-
-// named is a word of a closed set, with its value.
-type named[T any] struct {
-	name  string
-	value T
-}
-
-// choice looks up a word; the error lists all of them.
-func choice[T any](what, word string, words []named[T]) (value T, err error) {
-	var names []string
-	for _, w := range words {
-		if w.name == word {
-			return w.value, nil
-		}
-		if w.name != "" {
-			names = append(names, w.name)
-		}
-	}
-	return value, orrery.Invalidf("list: unknown %s %q, want one of %s", what, word, strings.Join(names, ", "))
 }

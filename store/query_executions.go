@@ -64,7 +64,7 @@ func (q query) executions(req *orrerypb.ListExecutionsRequest, r *orrerypb.Respo
 	if req.Looks > 0 {
 		return q.recent(req, r)
 	}
-	key, err := choice("sort", req.Sort, executionOrders)
+	key, err := lookupWord("sort", req.Sort, executionOrders)
 	if err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (q query) listed(ids []uint64) eachExecution {
 
 // executionOrders are the orders of ListExecutionsRequest; nil is index order. Missing start
 // and end times sort last; executions without a due time sort by their creation.
-var executionOrders = []named[func(x *lazyExecution) sortKey]{
+var executionOrders = []namedValue[func(x *lazyExecution) sortKey]{
 	{"", nil},
 	{"id", nil},
 	{"started_at", func(x *lazyExecution) sortKey { return sortKey{number: orLast(x.number(executionStarted))} }},
@@ -297,7 +297,7 @@ const maxRuns = 5000
 
 // runs lists the latest runs of the given jobs.
 func (q query) runs(req *orrerypb.ListRunsRequest, r *orrerypb.Response) error {
-	if looks := len(req.Uids) * int(max(req.Latest, 1)); looks > maxRuns {
+	if wanted := len(req.Uids) * int(max(req.Latest, 1)); wanted > maxRuns {
 		return orrery.Invalidf("list: the latest %d runs of %d jobs, want at most %d in all", req.Latest, len(req.Uids), maxRuns)
 	}
 	for _, uid := range req.Uids {

@@ -88,7 +88,7 @@ func (j *lazyJob) view() *orrerypb.JobView {
 	if def := j.q.s.versions.get(j.uid, v.State.Version); def != nil {
 		v.Record = def.Record
 	} else {
-		v.Record = j.q.s.shown(j.q.t, loadDefinition(j.q.t, j.uid, v.State.Version))
+		v.Record = j.q.s.withLegacy(j.q.t, loadDefinition(j.q.t, j.uid, v.State.Version))
 	}
 	if j.q.s.kv.count(edgeSpace) == 0 {
 		return v
@@ -110,7 +110,7 @@ func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
 	if oldest := view.State.Oldest; req.GetFormer() && oldest != 0 {
 		for version := view.State.Version - 1; version >= oldest; version-- {
 			if record := loadDefinition(q.t, uid, version); q.sees(scopeOfJob(record.GetJob())) {
-				view.Former = append(view.Former, q.s.shown(q.t, record))
+				view.Former = append(view.Former, q.s.withLegacy(q.t, record))
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func noJob(name string) error { return orrery.Errorf(orrery.NotFound, "no job %q
 
 // jobs lists the jobs that are not deleted. The index is ordered by name.
 func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
-	key, err := choice("sort", req.Sort, jobOrders)
+	key, err := lookupWord("sort", req.Sort, jobOrders)
 	if err != nil {
 		return err
 	}
@@ -265,8 +265,8 @@ func (q query) jobsOf(uids []uint64) func(bool, func(j *lazyJob) bool) {
 	}
 }
 
-// partly reports whether the job's last execution counts as partially failed.
-func (j *lazyJob) partly() bool { return j.number(statePartly) != 0 }
+// partiallyFailed reports whether the job's last execution counts as partially failed.
+func (j *lazyJob) partiallyFailed() bool { return j.number(statePartly) != 0 }
 
 // runsNow reports whether an execution of the job is running.
 func (j *lazyJob) runsNow() bool {
@@ -278,7 +278,7 @@ func (j *lazyJob) byName() sortKey { return sortKey{text: j.name()} }
 // jobOrders are the orders of ListJobsRequest; nil is index order. Ties are ordered by name.
 // Jobs without a next due time come last; those that never succeeded, or never failed, come
 // first.
-var jobOrders = []named[func(j *lazyJob) sortKey]{
+var jobOrders = []namedValue[func(j *lazyJob) sortKey]{
 	{"", nil},
 	{"name", nil},
 	{"display_name", byText(jobDisplayName)},
@@ -315,7 +315,7 @@ func orLast(ns int64) int64 {
 
 // jobStatuses are Dkron's names for the outcome of the last run. Only jobs with
 // orrery.CompatDkron are ever partially failed, and these have no other status then.
-var jobStatuses = []named[[]orrery.Outcome]{
+var jobStatuses = []namedValue[[]orrery.Outcome]{
 	{"", nil},
 	{"success", []orrery.Outcome{orrery.OutcomeSucceeded}},
 	{statusFailed, []orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost}},
@@ -341,7 +341,7 @@ const (
 )
 
 func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*lazyJob) bool, err error) {
-	outcomes, err := choice("status", req.Status, jobStatuses)
+	outcomes, err := lookupWord("status", req.Status, jobStatuses)
 	if err != nil {
 		return nil, err
 	}
@@ -360,11 +360,11 @@ func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*lazyJob) bool, e
 	case statusRunning:
 		keep = append(keep, (*lazyJob).runsNow)
 	case statusPartly:
-		keep = append(keep, (*lazyJob).partly)
+		keep = append(keep, (*lazyJob).partiallyFailed)
 	}
 	if outcomes != nil {
 		keep = append(keep, func(j *lazyJob) bool {
-			return !j.partly() && slices.Contains(outcomes, orrery.Outcome(j.number(stateLastOutcome)))
+			return !j.partiallyFailed() && slices.Contains(outcomes, orrery.Outcome(j.number(stateLastOutcome)))
 		})
 	}
 	if req.Query != "" {
@@ -376,13 +376,13 @@ func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*lazyJob) bool, e
 		keep = append(keep, (*lazyJob).runsNow)
 	}
 	if req.Executor != "" {
-		keep = append(keep, func(j *lazyJob) bool { return j.known().executor == req.Executor })
+		keep = append(keep, func(j *lazyJob) bool { return j.searchable().executor == req.Executor })
 	}
 	if req.Owner != "" {
-		keep = append(keep, func(j *lazyJob) bool { return j.known().owner == req.Owner })
+		keep = append(keep, func(j *lazyJob) bool { return j.searchable().owner == req.Owner })
 	}
 	if search := strings.ToLower(req.Search); search != "" {
-		keep = append(keep, func(j *lazyJob) bool { return j.has(search, req.Masked) })
+		keep = append(keep, func(j *lazyJob) bool { return j.matches(search, req.Masked) })
 	}
 	if len(req.Metadata) > 0 {
 		keep = append(keep, func(j *lazyJob) bool { return j.hasAll(jobMetadata, req.Metadata) })

@@ -50,7 +50,7 @@ func (q query) named(req *orrerypb.ListNamedRequest, r *orrerypb.Response) error
 func (q query) namedView(ref string) *orrerypb.NamedView {
 	view := &orrerypb.NamedView{Record: q.s.catalog.current(ref), Uses: countUsers(q.t, ref)}
 	for _, pause := range q.s.catalog.pausesUsing[ref] {
-		view.Pauses = append(view.Pauses, either(Shows(q.rights, q.s.catalog.current(refOf(wire.KindPause, pause)).Named), pause, "of another scope"))
+		view.Pauses = append(view.Pauses, ifElse(Shows(q.rights, q.s.catalog.current(refOf(wire.KindPause, pause)).Named), pause, "of another scope"))
 	}
 	for _, uid := range usersAfter(q.t, ref, 0, jobsShown) {
 		view.Jobs = append(view.Jobs, (&lazyJob{q: q, uid: uid}).shownName())

@@ -9,13 +9,13 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// What a reader may not see does not exist. Where it affects what the reader does see, such as a job after
-// one of theirs, it is named only by its scope.
+// An object that a reader may not see is treated as missing. Where it affects a visible object, such as a
+// dependent of one of the reader's jobs, it is named only by its scope.
 
 func (q query) sees(scope string) bool { return q.rights.May(orrery.RoleRead, scope) }
 func (q query) seesAll() bool          { return q.sees(orrery.AllScopes) }
 
-// hidesJob reports whether the reader may not see a job. One that is deleted has no scope.
+// hidesJob reports whether the reader may not see a job. A deleted job has no scope.
 func (q query) hidesJob(uid uint64) bool { return !q.seesAll() && !q.sees(q.s.jobIndex.scopes[uid]) }
 
 func (x *lazyExecution) visible() bool {
@@ -28,7 +28,7 @@ func (q query) lookup(name string) (uid uint64, ok bool) {
 	return uid, ok && !q.hidesJob(uid)
 }
 
-// Hides reports whether an author has no role in a scope, so that it must learn nothing of what is there.
+// Hides reports whether an author has no role in a scope, and so must learn nothing about its contents.
 func (s *State) Hides(author *orrerypb.Author, scope string) (hides bool) {
 	if author.GetWay() != "" {
 		s.kv.view(func(t *tx) {
@@ -77,7 +77,7 @@ func (q query) countExecutions(space, text string) (n uint64) {
 
 // foreignJob stands for the name of a job that the reader may not see.
 func foreignJob(scope string) string {
-	return either(scope == "", "a job without a scope", "a job of scope "+scope)
+	return ifElse(scope == "", "a job without a scope", "a job of scope "+scope)
 }
 
 func (j *lazyJob) shownName() string {
@@ -125,13 +125,14 @@ func Shows(rights orrery.Rights, named *orrerypb.Named) bool {
 	return named != nil && (rights.May(orrery.RoleRead, scope) || scope == "" && len(named.Pause.GetJobs()) == 0)
 }
 
-// ShowsEvent is like Shows, for an event. Those about the cluster are for everyone.
+// ShowsEvent is like Shows, for an event. Events about the cluster are for everyone.
 func ShowsEvent(rights orrery.Rights, e *orrerypb.Event) bool {
 	mayNameJobs := e.Job != "" || e.Kind == EventPausePut || e.Kind == EventPauseDeleted || e.Kind == EventCommandPanicked
 	return rights.May(orrery.RoleRead, e.Scope) || e.Scope == "" && !mayNameJobs
 }
 
-// showsSecret reports whether a reader may know of a secret: it belongs to one of their scopes, or one lists it.
+// showsSecret reports whether a reader may know of a secret: it belongs to one of the reader's scopes, or one of
+// those scopes lists it.
 func (c *Catalog) showsSecret(rights orrery.Rights, secret *orrerypb.SecretRecord) bool {
 	return rights.May(orrery.RoleRead, secret.Scope) ||
 		slices.ContainsFunc(rights.Where(orrery.RoleRead), func(scope string) bool { return c.Scope(scope) != nil && c.mayUse(scope, secret) })

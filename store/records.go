@@ -2,14 +2,11 @@ package store
 
 import (
 	"cmp"
-	"encoding/binary"
 	"encoding/hex"
 	"slices"
 	"strconv"
 
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -108,7 +105,11 @@ func allIDs(t *tx, prefix string) []uint64 {
 }
 
 // openIDs returns the open executions of a job, oldest first.
-func openIDs(t *tx, uid uint64) []uint64 { return allIDs(t, openPrefix(uid)) }
+func openIDs(t *tx, uid uint64) []uint64 {
+	ids := allIDs(t, openPrefix(uid))
+	slices.Sort(ids) // those that have followed an edit are under a later version
+	return ids
+}
 
 // pastIDs returns the closed executions of a job: runs, oldest first, then skips.
 func pastIDs(t *tx, uid uint64) []uint64 {
@@ -165,6 +166,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 // digits, and instants too, with the sign bit inverted: keys sort like numbers.
 //
 //	R meta                             StateMeta
+//	R in-force                         Holds: the pauses of jobs in force; absent if there are none
 //	R job/<uid>                        JobState
 //	R def/<uid>/<version>              JobRecord: the current version, those of open executions, and recent ones
 //	R exec/<id>                        ExecutionRecord
@@ -181,6 +183,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	R book/<uid>/<key>                 Booking
 //	R audit/<time>/<id>                AuditRecord
 //	R backfill/<id>                    BackfillRecord
+//	R dropped/<job name>               DroppedWrite
 //	  name/<name>                      uid of the job that currently has the name
 //	  edge/<parent name>/<child uid>   jobs that run after one or wait for it, while they exist
 //	  uuid/<hash>/<uid>                the job elsewhere that has the UUID
@@ -196,7 +199,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  most/<count>/<uid>               jobs by their number of done bookings
 //	  watch/<uid>/<n>                  triggers on files and brokers
 //	  expiry/<time>/<uid>              jobs to delete from then on; none from version 3 on
-//	  open/<uid>/<version>/<id>        executions not closed; in the order of their ids, since versions grow
+//	  open/<uid>/<version>/<id>        executions not closed
 //	  past/<uid>/<id>                  closed executions of a job, except skips
 //	  skip/<uid>/<id>                  skipped executions; before version 3 they are in past
 //	  closed/<time>/<id>               closed executions of all jobs, by end
@@ -211,53 +214,54 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  timer/<time>/<id>/<kind>/<slot>  timers of executions, and of jobs by uid: set, for, n
 //	  asked/<issued>/<request id>      requests by age
 const (
-	metaKey       = "meta"
-	jobSpace      = "job/"
-	defSpace      = "def/"
-	execSpace     = "exec/"
-	outboxSpace   = "outbox/"
-	treeSpace     = "tree/"
-	requestSpace  = "request/"
-	noteSpace     = "note/"
-	daySpace      = "day/"
-	bootSpace     = "boot/"
-	secretSpace   = "secret/"
-	tokenSpace    = "token/"
-	hashSpace     = "hash/"
-	auditSpace    = "audit/"
-	namedSpace    = "named/"
-	walkSpace     = "walk/"
-	userSpace     = "user/"
-	usersSpace    = "users/"
-	backfillSpace = "backfill/"
-	droppedSpace  = "dropped/"
-	bookingSpace  = "book/"
-	bookedSpace   = "booked/"
-	spentSpace    = "spent/"
-	wakeSpace     = "wake/"
-	forgetSpace   = "forget/"
-	mostSpace     = "most/"
-	watchSpace    = "watch/"
-	linedSpace    = "lined/"
-	wantsSpace    = "wants/"
-	holdsSpace    = "holds/"
-	nameSpace     = "name/"
-	edgeSpace     = "edge/"
-	usesSpace     = "uses/"
-	dueSpace      = "due/"
-	expirySpace   = "expiry/"
-	openSpace     = "open/"
-	pastSpace     = "past/"
-	skipSpace     = "skip/"
-	closedSpace   = "closed/"
-	queueSpace    = "queue/"
-	readySpace    = "ready/"
-	assignedSpace = "assigned/"
-	orphanSpace   = "orphan/"
-	timerSpace    = "timer/"
-	askedSpace    = "asked/"
-	expectedSpace = "expected/"
-	uuidSpace     = "uuid/"
+	metaKey         = "meta"
+	inForceKey      = "in-force"
+	jobSpace        = "job/"
+	defSpace        = "def/"
+	execSpace       = "exec/"
+	outboxSpace     = "outbox/"
+	treeSpace       = "tree/"
+	requestSpace    = "request/"
+	noteSpace       = "note/"
+	daySpace        = "day/"
+	bootSpace       = "boot/"
+	secretSpace     = "secret/"
+	tokenSpace      = "token/"
+	hashSpace       = "hash/"
+	auditSpace      = "audit/"
+	namedSpace      = "named/"
+	walkSpace       = "walk/"
+	userSpace       = "user/"
+	usersSpace      = "users/"
+	backfillSpace   = "backfill/"
+	droppedSpace    = "dropped/"
+	bookingSpace    = "book/"
+	bookedSpace     = "booked/"
+	doneSpace       = "spent/"
+	wakeSpace       = "wake/"
+	forgetSpace     = "forget/"
+	doneCountSpace  = "most/"
+	watchSpace      = "watch/"
+	inLineSpace     = "lined/"
+	wantsSpace      = "wants/"
+	holdsSpace      = "holds/"
+	nameSpace       = "name/"
+	edgeSpace       = "edge/"
+	usesSpace       = "uses/"
+	dueSpace        = "due/"
+	expirySpace     = "expiry/"
+	openSpace       = "open/"
+	pastSpace       = "past/"
+	skipSpace       = "skip/"
+	closedSpace     = "closed/"
+	queueSpace      = "queue/"
+	readySpace      = "ready/"
+	assignedSpace   = "assigned/"
+	orphanSpace     = "orphan/"
+	timerSpace      = "timer/"
+	requestAgeSpace = "asked/"
+	expectedSpace   = "expected/"
+	uuidSpace       = "uuid/"
 )
 
 // A job's waiting executions are in lanes.
@@ -266,6 +270,7 @@ const (
 	laneSerial   = "s" // catch-ups and repairs, which run one at a time whatever the overlap policy
 	laneBackfill = "b" // served after both
 	laneAwaiting = "w" // those that wait for other jobs; they enter one of the others when released
+	laneHeld     = "h" // those of a job that is paused or disabled; likewise
 )
 
 const hexDigits = "0123456789abcdef"
@@ -335,7 +340,7 @@ func userKey(ref string, uid uint64) string      { return userPrefix(ref) + numb
 func bookingKey(uid uint64, key string) string { return bookingSpace + number(uid) + "/" + key }
 func wakeKey(at int64, uid uint64) string      { return wakeSpace + instant(at) + "/" + number(uid) }
 func forgetKey(at int64, uid uint64) string    { return forgetSpace + instant(at) + "/" + number(uid) }
-func mostKey(n int64, uid uint64) string       { return mostSpace + instant(n) + "/" + number(uid) }
+func doneCountKey(n int64, uid uint64) string  { return doneCountSpace + instant(n) + "/" + number(uid) }
 func wantsPrefix(resource string) string       { return wantsSpace + resource + "/" }
 func holdsPrefix(resource string) string       { return holdsSpace + resource + "/" }
 
@@ -380,155 +385,6 @@ func timerKey(at int64, id uint64, kind TimerKind, slot uint32) string {
 func expectedPrefix(uid uint64) string { return expectedSpace + number(uid) + "/" }
 func uuidPrefix(hash string) string    { return uuidSpace + hash + "/" }
 
-func askedKey(issued int64, id string) string { return askedSpace + instant(issued) + "/" + id }
-
-// The fields for filtering and sorting lists. They are read directly from the stored record,
-// ten times faster than decoding it, which matters when a page is selected from a hundred
-// thousand.
-var (
-	stateName        = fieldOf((*orrerypb.JobState)(nil), "name")
-	stateVersion     = fieldOf((*orrerypb.JobState)(nil), "version")
-	stateDisabled    = fieldOf((*orrerypb.JobState)(nil), "disabled")
-	stateOver        = fieldOf((*orrerypb.JobState)(nil), "over")
-	stateDeleted     = fieldOf((*orrerypb.JobState)(nil), "deleted")
-	stateNext        = fieldOf((*orrerypb.JobState)(nil), "next_ns")
-	statePausedUntil = fieldOf((*orrerypb.JobState)(nil), "paused_until_ns")
-	stateSuccesses   = fieldOf((*orrerypb.JobState)(nil), "success_count")
-	stateErrors      = fieldOf((*orrerypb.JobState)(nil), "error_count")
-	stateLastSuccess = fieldOf((*orrerypb.JobState)(nil), "last_success_ns")
-	stateLastError   = fieldOf((*orrerypb.JobState)(nil), "last_error_ns")
-	stateLastOutcome = fieldOf((*orrerypb.JobState)(nil), "last_outcome")
-	stateLastSkip    = fieldOf((*orrerypb.JobState)(nil), "last_skip_ns")
-	stateOpen        = fieldOf((*orrerypb.JobState)(nil), "open")
-	stateScope       = fieldOf((*orrerypb.JobState)(nil), "scope")
-	statePartly      = fieldOf((*orrerypb.JobState)(nil), "partly")
-
-	treeOpen = fieldOf((*orrerypb.TreeRecord)(nil), "open")
-
-	recordJob      = fieldOf((*orrerypb.JobRecord)(nil), "job")
-	recordCreated  = fieldOf((*orrerypb.JobRecord)(nil), "created_ns")
-	jobDisplayName = fieldOf((*orrerypb.Job)(nil), "display_name")
-	jobSchedule    = fieldOf((*orrerypb.Job)(nil), "schedule")
-	jobOwner       = fieldOf((*orrerypb.Job)(nil), "owner")
-	jobExecutor    = fieldOf((*orrerypb.Job)(nil), "executor")
-	jobOptions     = fieldOf((*orrerypb.Job)(nil), "executor_config")
-	jobMetadata    = fieldOf((*orrerypb.Job)(nil), "metadata")
-	jobLabels      = fieldOf((*orrerypb.Job)(nil), "labels")
-
-	executionJob     = fieldOf((*orrerypb.ExecutionRecord)(nil), "job_name")
-	executionDue     = fieldOf((*orrerypb.ExecutionRecord)(nil), "due_ns")
-	executionCreated = fieldOf((*orrerypb.ExecutionRecord)(nil), "created_ns")
-	executionState   = fieldOf((*orrerypb.ExecutionRecord)(nil), "state")
-	executionOutcome = fieldOf((*orrerypb.ExecutionRecord)(nil), "outcome")
-	executionStarted = fieldOf((*orrerypb.ExecutionRecord)(nil), "started_ns")
-	executionClosed  = fieldOf((*orrerypb.ExecutionRecord)(nil), "closed_ns")
-	executionTook    = fieldOf((*orrerypb.ExecutionRecord)(nil), "took_ns")
-	executionSlots   = fieldOf((*orrerypb.ExecutionRecord)(nil), "slots")
-	executionCause   = fieldOf((*orrerypb.ExecutionRecord)(nil), "cause")
-	executionReason  = fieldOf((*orrerypb.ExecutionRecord)(nil), "reason")
-	executionSkips   = fieldOf((*orrerypb.ExecutionRecord)(nil), "skips")
-	executionScope   = fieldOf((*orrerypb.ExecutionRecord)(nil), "scope")
-	slotN            = fieldOf((*orrerypb.SlotRecord)(nil), "n")
-	slotAttempts     = fieldOf((*orrerypb.SlotRecord)(nil), "attempts")
-	attemptMember    = fieldOf((*orrerypb.AttemptRecord)(nil), "member")
-)
-
-func fieldOf(m proto.Message, name protoreflect.Name) protowire.Number {
-	return m.ProtoReflect().Descriptor().Fields().ByName(name).Number()
-}
-
-// The fields of a map entry.
-const (
-	entryKey   protowire.Number = 1
-	entryValue protowire.Number = 2
-)
-
-// field is one field of a stored record: a number, or bytes that share the record's memory.
-type field struct {
-	at     protowire.Number
-	number uint64
-	bytes  string
-}
-
-// nextField splits the first field off a record written by encode.
-func nextField(record string) (f field, rest string) {
-	tag, record := varint(record)
-	f.at = protowire.Number(tag >> 3)
-	switch protowire.Type(tag & 7) {
-	case protowire.VarintType:
-		f.number, record = varint(record)
-	case protowire.BytesType:
-		var length uint64
-		length, record = varint(record)
-		f.bytes, record = record[:length], record[length:]
-	case protowire.Fixed32Type: // unused today, but a later version may write it
-		record = record[4:]
-	case protowire.Fixed64Type:
-		record = record[8:]
-	default:
-		panic("store: record has a field of a deprecated wire type")
-	}
-	return f, record
-}
-
-func varint(s string) (v uint64, rest string) {
-	v, n := binary.Uvarint([]byte(s[:min(len(s), binary.MaxVarintLen64)])) // does not allocate
-	if n <= 0 {
-		panic("store: record has a malformed number")
-	}
-	return v, s[n:]
-}
-
-// peekNumber returns a number in a stored record, or 0.
-func peekNumber(record string, at protowire.Number) (number uint64) {
-	for f := (field{}); record != ""; {
-		if f, record = nextField(record); f.at == at {
-			number = f.number
-		}
-	}
-	return number
-}
-
-// peekBytes returns a string or message in a stored record, or "".
-func peekBytes(record string, at protowire.Number) (bytes string) {
-	for f := (field{}); record != ""; {
-		if f, record = nextField(record); f.at == at {
-			bytes = f.bytes
-		}
-	}
-	return bytes
-}
-
-// peekEntry returns the value for a key in a map of a stored record.
-func peekEntry(record string, at protowire.Number, key string) (value string, ok bool) {
-	for f := (field{}); record != ""; {
-		if f, record = nextField(record); f.at == at && peekBytes(f.bytes, entryKey) == key {
-			value, ok = peekBytes(f.bytes, entryValue), true
-		}
-	}
-	return value, ok
-}
-
-// peekAny reports whether a text occurs in the last field of the path, in any of the messages
-// that the path leads to.
-func peekAny(record, text string, path ...protowire.Number) bool {
-	for f := (field{}); record != ""; {
-		f, record = nextField(record)
-		switch {
-		case f.at != path[0]:
-		case len(path) == 1 && f.bytes == text, len(path) > 1 && peekAny(f.bytes, text, path[1:]...):
-			return true
-		}
-	}
-	return false
-}
-
-// peekMax returns the greatest value of a field in a list of messages.
-func peekMax(record string, list, at protowire.Number) (most uint64) {
-	for f := (field{}); record != ""; {
-		if f, record = nextField(record); f.at == list {
-			most = max(most, peekNumber(f.bytes, at))
-		}
-	}
-	return most
+func requestAgeKey(issued int64, id string) string {
+	return requestAgeSpace + instant(issued) + "/" + id
 }

@@ -14,8 +14,8 @@ import (
 // where its end replaces the old end, so the jobs that waited for a success follow. A closed tree
 // is kept for that as long as the history has one of its unsuccessful executions.
 
-// repair runs an execution again, or marks it as done. For one that succeeded, it runs those after
-// it that did not.
+// repair runs an execution again, or marks it as done. If the execution succeeded, repair runs its
+// unsuccessful descendants instead.
 func (c *transaction) repair(command *orrerypb.Repair, request string) *orrerypb.Answer {
 	x := c.execution(command.Execution)
 	switch {
@@ -73,13 +73,16 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 }
 
 // newRepair returns an execution in the place of another, and reopens its tree. Executions of
-// earlier releases, and those that no job ran after, get a new tree.
+// earlier releases, and executions without dependents, get a new tree.
 func (c *transaction) newRepair(old *execution, request string) *execution {
 	x := c.newExecution(c.job(old.Uid), orrery.CauseRepair)
 	x.Repairs, x.Author, x.RequestId, x.DueNs, x.Date = old.Id, c.author, request, old.DueNs, old.Date
 	x.Root, x.Parent, x.Parents, x.Given, x.Inherited = old.Root, old.Parent, old.Parents, old.Given, old.Inherited
 	x.Members, x.ByMember, x.Carried = old.Members, old.ByMember, old.Carried
-	pinned := len(old.Members) > 0 || onSeveral(x.def, old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseBoot
+	if c.raisedTo(versionRepairPrefers) {
+		x.Prefers = old.Prefers
+	}
+	pinned := len(old.Members) > 0 || runsOnSeveral(x.def, old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseBoot
 	if pinned && len(old.Slots) > 0 && !c.s.knobs["repair-reruns-all"] {
 		x.Members, x.Carried = nil, map[string]*orrerypb.Values{}
 		for _, slot := range old.Slots {
@@ -105,7 +108,7 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 	return x
 }
 
-// markDone closes a repair as succeeded. It hands on the old results, and over them the given ones.
+// markDone closes a repair as succeeded. Its results are those of the old execution, overridden by the given ones.
 func (c *transaction) markDone(x, old *execution, given map[string]string) {
 	results, _ := ResultsOf(old.ExecutionRecord)
 	x.Marked, x.Results, x.Members, x.Carried = true, map[string]string{}, nil, nil
@@ -136,19 +139,25 @@ func FailurePause(job *orrerypb.JobState) string {
 }
 
 // countFailures pauses a job that has failed pause_after times in a row. Runs by hand do not count,
-// so that trying a fix never pauses a job, but their success ends the pause.
+// so that trying a fix never pauses a job, but any run that begins in the pause ends it by succeeding.
 func (c *transaction) countFailures(j *job, x *execution) {
 	switch {
 	case j.Deleted:
 	case x.Outcome == uint32(orrery.OutcomeSucceeded):
-		j.Failures = 0
-		c.endFailurePause(j)
+		if j.Failures = 0; !beganBefore(x, j.PausedAfterFence) {
+			c.endFailurePause(j)
+		}
 	case !isFailure(x.Outcome) || j.def.Job.PauseAfter == 0 || c.s.knobs["never-pause-after"]:
 	case !byHand(x) && x.Backfill == 0:
 		if j.Failures++; j.Failures >= uint64(j.def.Job.PauseAfter) {
 			c.beginFailurePause(j, x)
 		}
 	}
+}
+
+// beganBefore reports whether an execution had started when a fence was the last one.
+func beganBefore(x *execution, fence uint64) bool {
+	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return len(slot.Attempts) > 0 && slot.Attempts[0].Fence <= fence })
 }
 
 // beginFailurePause pauses a job, unless that pause is in force or the cluster has too many.
@@ -164,6 +173,9 @@ func (c *transaction) beginFailurePause(j *job, x *execution) {
 		Name: name, Description: fmt.Sprintf("failures in a row: %d", j.Failures), Jobs: []string{j.Name}, Scope: j.Scope, From: wire.Time(c.at),
 	}), former)
 	c.author, j.Failures, j.PausedAfter, x.Pause = author, 0, true, name
+	if c.raisedTo(versionGate) {
+		j.PausedAfterFence, j.justPaused = c.meta.LastFence, true
+	}
 }
 
 // endFailurePause deletes the pause that pause_after began, if there is one.
@@ -171,7 +183,7 @@ func (c *transaction) endFailurePause(j *job) {
 	if !j.PausedAfter {
 		return
 	}
-	j.PausedAfter = false
+	j.PausedAfter, j.PausedAfterFence = false, 0
 	if pause := c.s.catalog.current(refOf(wire.KindPause, FailurePause(j.JobState))); pause != nil {
 		c.deleteNamed(pause, orrery.ReasonOver)
 	}

@@ -14,7 +14,8 @@ import (
 // and refuses an assignment beyond the capacity of a cluster resource, even if a leader proposes it.
 // Both indices are derived from the executions, so nothing can leak.
 
-// Capacity returns the capacity of one of the cluster's resources. Any other name is asked of members.
+// Capacity returns the capacity of one of the cluster's resources. For any other name ok is false:
+// that is a resource of members.
 func (c *Catalog) Capacity(name string) (n int64, ok bool) {
 	record := c.current(refOf(wire.KindResource, name))
 	return record.GetNamed().GetCapacity(), record != nil
@@ -23,16 +24,17 @@ func (c *Catalog) Capacity(name string) (n int64, ok bool) {
 // LastTurn returns a turn after those of all executions of a priority.
 func LastTurn(priority int) Turn { return TurnOf(rankOf(priority), 1<<idBits-1) }
 
-// Lined returns up to limit executions that use resources and wait for their first members, by id, after
-// the given one. [State.Waiting] leaves them out, so that they hold up nobody.
+// Lined returns the executions that are in line for resources: they use resources, and wait for their
+// first members. It returns up to limit of them, by id, after the given one. [State.Waiting] leaves them
+// out, so that they delay no other execution.
 func (s *State) Lined(after orrery.ExecutionID, limit int) []JobExecution {
-	return s.indexed(linedSpace, uint64(after), limit)
+	return s.indexed(inLineSpace, uint64(after), limit)
 }
 
 // appendUses adds the index keys of an execution that holds resources, or waits for them.
 func appendUses(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 	for name, n := range def.Job.Uses {
-		if runs(x) {
+		if isRunning(x) {
 			keys = append(keys, indexKey{holdsPrefix(name) + number(x.Id), number(uint64(n))})
 		} else if x.Ready {
 			keys = append(keys, indexKey{wantsPrefix(name) + number(uint64(TurnOf(x.Rank, orrery.ExecutionID(x.Id)))), number(uint64(n))})
@@ -53,15 +55,15 @@ func held(t *tx, name string) (n int64) {
 // fits reports whether an execution has the cluster's resources that it uses, or can get them.
 func (c *transaction) fits(x *execution) bool {
 	for name, n := range x.def.Job.Uses {
-		if capacity, ok := c.s.catalog.Capacity(name); ok && !runs(x.ExecutionRecord) && held(c.t, name)+n > capacity {
+		if capacity, ok := c.s.catalog.Capacity(name); ok && !isRunning(x.ExecutionRecord) && held(c.t, name)+n > capacity {
 			return c.s.knobs["ignore-capacity"]
 		}
 	}
 	return true
 }
 
-// checkUses rejects a job that needs more of a resource than the cluster has. One that needed as much
-// before can still be edited after the capacity was lowered. j is nil for a new job.
+// checkUses rejects a job that needs more of a resource than the cluster has. A job that needed as
+// much before can still be edited after the capacity was lowered. j is nil for a new job.
 func (c *transaction) checkUses(j *job, next *orrerypb.Job) *orrerypb.Answer {
 	for _, name := range slices.Sorted(maps.Keys(next.GetUses())) {
 		n := next.Uses[name]

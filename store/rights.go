@@ -22,8 +22,8 @@ const (
 	WayKey           = "key"           // by the key of a job, which allows only to run or ping that
 )
 
-// everything is the rights of the cluster's own actors.
-var everything = orrery.Rights{orrery.AllScopes: orrery.RoleAdmin}
+// allRights are the rights of the cluster's own actors.
+var allRights = orrery.Rights{orrery.AllScopes: orrery.RoleAdmin}
 
 // grantsOf returns the roles that an author has at a time; 0 is any time. The error is Forbidden if the
 // author is no longer known.
@@ -54,7 +54,7 @@ func (s *State) grantsOf(t *tx, author *orrerypb.Author, at int64) ([]*orrerypb.
 // rightsOf is grantsOf as rights.
 func (s *State) rightsOf(t *tx, author *orrerypb.Author, at int64) (orrery.Rights, error) {
 	if author.GetWay() == "" {
-		return everything, nil
+		return allRights, nil
 	}
 	grants, err := s.grantsOf(t, author, at)
 	return wire.ToRights(grants), err
@@ -63,7 +63,7 @@ func (s *State) rightsOf(t *tx, author *orrerypb.Author, at int64) (orrery.Right
 // authorize refuses a command unless its author has the roles that it needs as of this entry, whatever
 // the member or leader that accepted it believed.
 func (c *transaction) authorize(command *orrerypb.Command) *orrerypb.Answer {
-	c.rights, c.scope = everything, ""
+	c.rights, c.scope = allRights, ""
 	if c.author == nil || !c.raisedTo(versionScopes) {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (c *transaction) authorize(command *orrerypb.Command) *orrerypb.Answer {
 	return refusal(c.permit(command))
 }
 
-// permit is the table of what each command needs. One that is missing needs admin in the whole cluster.
+// permit is the table of what each command needs. A command that is not listed needs admin in the whole cluster.
 func (c *transaction) permit(command *orrerypb.Command) (err error) {
 	switch body := command.Body.(type) {
 	case *orrerypb.Command_PutJob:
@@ -88,120 +88,127 @@ func (c *transaction) permit(command *orrerypb.Command) (err error) {
 			err = cmp.Or(err, c.permitPut(put.Job))
 		}
 		for _, d := range body.WriteJobs.Deletes {
-			err = cmp.Or(err, c.onJob(orrery.RoleWrite, d.Name))
+			err = cmp.Or(err, c.checkRoleOnJob(orrery.RoleWrite, d.Name))
 		}
 		return err
 	case *orrerypb.Command_DeleteJob:
-		return c.onJob(orrery.RoleWrite, body.DeleteJob.Name)
+		return c.checkRoleOnJob(orrery.RoleWrite, body.DeleteJob.Name)
 	case *orrerypb.Command_SetEnabled:
-		return c.onJob(orrery.RoleWrite, body.SetEnabled.Name)
+		return c.checkRoleOnJob(orrery.RoleWrite, body.SetEnabled.Name)
 	case *orrerypb.Command_ClearHistory:
-		return c.onJob(orrery.RoleWrite, body.ClearHistory.Job)
+		return c.checkRoleOnJob(orrery.RoleWrite, body.ClearHistory.Job)
 	case *orrerypb.Command_RerunEarly:
-		return c.onJob(orrery.RoleRun, body.RerunEarly.Job)
+		return c.checkRoleOnJob(orrery.RoleRun, body.RerunEarly.Job)
 	case *orrerypb.Command_Trigger:
 		if manual, backfill := body.Trigger.GetManual(), body.Trigger.GetBackfill(); manual != nil || backfill != nil {
-			return c.onJob(orrery.RoleRun, manual.GetJob()+backfill.GetJob())
+			return c.checkRoleOnJob(orrery.RoleRun, manual.GetJob()+backfill.GetJob())
 		}
 	case *orrerypb.Command_StartBackfill:
 		for _, part := range slices.Backward(body.StartBackfill.Jobs) { // the audit row names the first
-			err = cmp.Or(err, c.onJob(orrery.RoleRun, part.Job))
+			err = cmp.Or(err, c.checkRoleOnJob(orrery.RoleRun, part.Job))
 		}
 		return err
 	case *orrerypb.Command_CancelBackfill:
-		return c.onBackfill(loadBackfill(c.t, body.CancelBackfill.Id))
+		return c.checkRoleOnBackfill(loadBackfill(c.t, body.CancelBackfill.Id))
 	case *orrerypb.Command_Book:
-		return c.onJob(orrery.RoleRun, body.Book.Request.GetName())
+		return c.checkRoleOnJob(orrery.RoleRun, body.Book.Request.GetName())
 	case *orrerypb.Command_CancelBooking:
-		return c.onJob(orrery.RoleRun, body.CancelBooking.Job)
+		return c.checkRoleOnJob(orrery.RoleRun, body.CancelBooking.Job)
 	case *orrerypb.Command_Ping:
-		return c.on(orrery.RolePing, c.scopeOf(body.Ping.Base.GetUid()), nil)
+		return c.checkRole(orrery.RolePing, c.scopeOf(body.Ping.Base.GetUid()), nil)
 	case *orrerypb.Command_Cancel:
 		if x := c.execution(body.Cancel.Execution); x != nil {
-			return c.on(orrery.RoleRun, x.Scope, orrery.Errorf(orrery.NotFound, "no execution %d", x.Id))
+			return c.checkRole(orrery.RoleRun, x.Scope, orrery.Errorf(orrery.NotFound, "no execution %d", x.Id))
+		}
+		return nil
+	case *orrerypb.Command_Release:
+		if x := c.execution(body.Release.Execution); x != nil {
+			return c.checkRole(orrery.RoleRun, x.Scope, noExecution(x.Id))
 		}
 		return nil
 	case *orrerypb.Command_Repair:
 		if x := c.execution(body.Repair.Execution); x != nil { // it runs the current version, which may have moved
-			return cmp.Or(c.on(orrery.RoleRun, x.Scope, noExecution(x.Id)), c.on(orrery.RoleRun, c.scopeOf(x.Uid), nil))
+			return cmp.Or(c.checkRole(orrery.RoleRun, x.Scope, noExecution(x.Id)), c.checkRole(orrery.RoleRun, c.scopeOf(x.Uid), nil))
 		}
 		return nil
 	case *orrerypb.Command_PutSecret:
 		scope, err := c.scopeOfSecret(body.PutSecret)
-		return cmp.Or(err, c.onSecret(body.PutSecret.Name, taken("secret", body.PutSecret.Name)), c.on(orrery.RoleWrite, scope, nil))
+		return cmp.Or(err, c.checkRoleOnSecret(body.PutSecret.Name, errNameTaken("secret", body.PutSecret.Name)), c.checkRole(orrery.RoleWrite, scope, nil))
 	case *orrerypb.Command_RemoveSecret:
-		return c.onSecret(body.RemoveSecret.Name, orrery.Errorf(orrery.NotFound, "no secret %q", body.RemoveSecret.Name))
+		return c.checkRoleOnSecret(body.RemoveSecret.Name, orrery.Errorf(orrery.NotFound, "no secret %q", body.RemoveSecret.Name))
 	case *orrerypb.Command_WriteNamed:
 		return c.permitNamed(body.WriteNamed)
 	case *orrerypb.Command_SetPaused:
-		return c.on(orrery.RoleWrite, "", nil)
+		return c.checkRole(orrery.RoleWrite, "", nil)
 	case *orrerypb.Command_WriteToken:
 		return c.permitToken(body.WriteToken)
 	case *orrerypb.Command_Note:
 		if body.Note.Action == ActionTestJob {
-			return c.on(orrery.RoleWrite, body.Note.Scope, nil)
+			return c.checkRole(orrery.RoleWrite, body.Note.Scope, nil)
 		}
 	}
-	return c.on(orrery.RoleAdmin, "", nil)
+	return c.checkRole(orrery.RoleAdmin, "", nil)
 }
 
-// on checks a role in the scope of something. If the author may not even read there, the error is
-// hidden, unless that is nil.
-func (c *transaction) on(role orrery.Role, scope string, hidden error) error {
-	if c.rights.May(role, scope) || c.rights.May(orrery.RoleRead, scope) || hidden == nil {
+// checkRole checks that the author has a role in a scope, and records the scope for the audit log.
+// If the author may not even read that scope, it returns errIfInvisible instead, which must not
+// reveal the object. A nil errIfInvisible means that there is nothing to conceal.
+func (c *transaction) checkRole(role orrery.Role, scope string, errIfInvisible error) error {
+	if c.rights.May(role, scope) || c.rights.May(orrery.RoleRead, scope) || errIfInvisible == nil {
 		c.scope = scope
 		return c.rights.Check(role, scope)
 	}
-	return hidden
+	return errIfInvisible
 }
 
-// onJob checks a role in the scope of a job. If there is none, the command itself says so.
-func (c *transaction) onJob(role orrery.Role, name string) error {
+// checkRoleOnJob checks a role in the scope of a job. If there is no such job, it returns nil: the command itself reports that.
+func (c *transaction) checkRoleOnJob(role orrery.Role, name string) error {
 	if j := c.jobNamed(name); j != nil {
-		return c.on(role, j.Scope, noJob(name))
+		return c.checkRole(role, j.Scope, noJob(name))
 	}
 	return nil
 }
 
-// onBackfill checks the role run for the jobs that a backfill was started for. Those after them follow.
-func (c *transaction) onBackfill(b *orrerypb.BackfillRecord) (err error) {
+// checkRoleOnBackfill checks the role run for the jobs that a backfill was started for. Their dependents run
+// too, and need no role.
+func (c *transaction) checkRoleOnBackfill(b *orrerypb.BackfillRecord) (err error) {
 	if b == nil {
 		return nil
 	}
 	for _, part := range slices.Backward(b.Jobs[:max(1, len(b.Request.GetNames()))]) {
-		err = cmp.Or(err, c.on(orrery.RoleRun, c.scopeOf(part.Uid), nil))
+		err = cmp.Or(err, c.checkRole(orrery.RoleRun, c.scopeOf(part.Uid), nil))
 	}
 	return err
 }
 
-func (c *transaction) onSecret(name string, hidden error) error {
+func (c *transaction) checkRoleOnSecret(name string, errIfInvisible error) error {
 	switch secret := loadSecret(c.t, name); {
 	case secret == nil:
 		return nil
 	case !c.s.catalog.showsSecret(c.rights, secret):
-		return hidden
+		return errIfInvisible
 	default:
-		return c.on(orrery.RoleWrite, secret.Scope, nil)
+		return c.checkRole(orrery.RoleWrite, secret.Scope, nil)
 	}
 }
 
-// taken is the error for writing over something that the author may not see.
-func taken(kind, name string) error {
+// errNameTaken is the error for writing over something that the author may not see.
+func errNameTaken(kind, name string) error {
 	return orrery.Errorf(orrery.Conflict, "%s %q: the name is taken, by one of another scope; choose another", kind, name)
 }
 
-// permitPut checks the scope that a job is in, the one that it will be in, and those of the jobs that it
-// depends on, whose output it gets.
+// permitPut checks the author's role in a job's current scope and in its new scope. The author must also
+// be able to read the jobs that it depends on, since it gets their output.
 func (c *transaction) permitPut(job *orrerypb.Job) (err error) {
 	if j := c.jobNamed(job.GetName()); j != nil {
-		err = c.on(orrery.RoleWrite, j.Scope, taken("job", j.Name))
+		err = c.checkRole(orrery.RoleWrite, j.Scope, errNameTaken("job", j.Name))
 	}
 	for _, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
 		if parent := c.jobNamed(need.Job); parent != nil && !c.rights.May(orrery.RoleRead, parent.Scope) {
 			err = cmp.Or(err, error(orrery.Errorf(orrery.NotFound, "specified parent job not found: %q", need.Job)))
 		}
 	}
-	return cmp.Or(err, c.on(orrery.RoleWrite, scopeOfJob(job), nil))
+	return cmp.Or(err, c.checkRole(orrery.RoleWrite, scopeOfJob(job), nil))
 }
 
 func (c *transaction) permitNamed(command *orrerypb.WriteNamed) (err error) {
@@ -214,17 +221,17 @@ func (c *transaction) permitNamed(command *orrerypb.WriteNamed) (err error) {
 		if former == nil || command.Delete || !sameConfinement(former.Team, named.Team) {
 			err = c.rights.Check(orrery.RoleAdmin, orrery.AllScopes)
 		}
-		return cmp.Or(err, c.on(orrery.RoleAdmin, named.Name, nil))
+		return cmp.Or(err, c.checkRole(orrery.RoleAdmin, named.Name, nil))
 	case former == nil:
 	case Shows(c.rights, former):
-		err = c.on(orrery.RoleWrite, wire.ScopeOf(former), nil)
+		err = c.checkRole(orrery.RoleWrite, wire.ScopeOf(former), nil)
 	case writes:
-		return taken(named.Kind, named.Name)
+		return errNameTaken(named.Kind, named.Name)
 	default:
 		return orrery.Errorf(orrery.NotFound, "no %s %q", named.Kind, named.Name)
 	}
 	if writes {
-		return cmp.Or(err, c.on(orrery.RoleWrite, wire.ScopeOf(named), nil))
+		return cmp.Or(err, c.checkRole(orrery.RoleWrite, wire.ScopeOf(named), nil))
 	}
 	return err
 }
@@ -234,8 +241,8 @@ func sameConfinement(a, b *orrerypb.Scope) bool {
 	return maps.Equal(a.GetMembers(), b.GetMembers()) && slices.Equal(a.GetRunAs(), b.GetRunAs()) && slices.Equal(a.GetSecrets(), b.GetSecrets())
 }
 
-// permitToken lets only members create logins and note uses. Which tokens the author may revoke is decided
-// for each.
+// permitToken lets only members create logins and note uses. Whether the author may revoke a token is
+// checked later, for each token.
 func (c *transaction) permitToken(command *orrerypb.WriteToken) error {
 	switch token, way := command.GetCreate(), c.author.Way; {
 	case way == "" || token == nil && command.GetUsed() == 0:
@@ -247,7 +254,7 @@ func (c *transaction) permitToken(command *orrerypb.WriteToken) error {
 	case way == WayToken:
 		return orrery.Errorf(orrery.Forbidden, "a token of the cluster cannot create others: log in, or use a token of the configuration")
 	default:
-		return c.on(orrery.RoleAdmin, token.Scope, nil)
+		return c.checkRole(orrery.RoleAdmin, token.Scope, nil)
 	}
 }
 

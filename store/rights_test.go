@@ -34,7 +34,7 @@ func (s *script) admit(token *orrerypb.TokenRecord) *orrerypb.Author {
 	hash := sha256.Sum256(fmt.Append(nil, token.Name, s.index))
 	token.Hash, token.ExpiresNs = hash[:], ns(s.now+24*time.Hour)
 	s.send(nil, writeToken(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}}))
-	return &orrerypb.Author{Who: token.Name, Way: either(token.Scope == "", WayLogin, WayToken), Token: s.state.Meta().LastToken}
+	return &orrerypb.Author{Who: token.Name, Way: ifElse(token.Scope == "", WayLogin, WayToken), Token: s.state.Meta().LastToken}
 }
 
 func (s *script) writer(name, scope string) *orrerypb.Author {

@@ -98,8 +98,8 @@ func (c *transaction) jobsIn(scope string) []uint64 {
 	return uids
 }
 
-// checkContents rejects a version of a scope that its jobs would break, and a calendar that moves away from
-// its users. former is nil for a new definition.
+// checkContents rejects a version of a scope that its jobs would violate, and a calendar that moves to a
+// scope other than that of its users. former is nil for a new definition.
 func (c *transaction) checkContents(named, former *orrerypb.Named) *orrerypb.Answer {
 	switch {
 	case named.Kind == wire.KindScope && named.Name != orrery.AllScopes && (former == nil || !sameConfinement(former.Team, named.Team)):
@@ -114,18 +114,18 @@ func (c *transaction) checkContents(named, former *orrerypb.Named) *orrerypb.Ans
 			return err == nil
 		})
 		if first != nil {
-			return refuse(orrery.Conflict, "scope %q does not fit these jobs: %s; change them first (%v)", named.Name, listed(c.names(broken)), first)
+			return refuse(orrery.Conflict, "scope %q does not fit these jobs: %s; change them first (%v)", named.Name, joinNames(c.shownNames(broken)), first)
 		}
 	case named.Kind == wire.KindCalendar && named.Scope != "" && named.Scope != former.GetScope():
 		ref := refOf(named.Kind, named.Name)
-		others := c.names(slices.DeleteFunc(allIDs(c.t, userPrefix(ref)), func(uid uint64) bool { return c.scopeOf(uid) == named.Scope }))
+		others := c.shownNames(slices.DeleteFunc(allIDs(c.t, userPrefix(ref)), func(uid uint64) bool { return c.scopeOf(uid) == named.Scope }))
 		for _, pause := range c.s.catalog.orEmpty().pausesUsing[ref] {
 			if c.s.catalog.current(refOf(wire.KindPause, pause)).Named.Pause.GetScope() != named.Scope {
 				others = append(others, "a pause")
 			}
 		}
 		if len(others) > 0 {
-			return refuse(orrery.Conflict, "calendar %q is used outside scope %s, by %s; remove it from their days first", named.Name, named.Scope, listed(others))
+			return refuse(orrery.Conflict, "calendar %q is used outside scope %s, by %s; remove it from their days first", named.Name, named.Scope, joinNames(others))
 		}
 	}
 	return nil
@@ -134,7 +134,7 @@ func (c *transaction) checkContents(named, former *orrerypb.Named) *orrerypb.Ans
 // checkEmpty rejects the deletion of a scope while anything belongs to it: its jobs would run unconfined.
 func (c *transaction) checkEmpty(scope string) *orrerypb.Answer {
 	var left []string
-	for _, name := range c.names(c.jobsIn(scope)) {
+	for _, name := range c.shownNames(c.jobsIn(scope)) {
 		left = append(left, "job "+name)
 	}
 	for _, id := range allIDs(c.t, openSpace) {
@@ -158,15 +158,15 @@ func (c *transaction) checkEmpty(scope string) *orrerypb.Answer {
 			left = append(left, "token "+token.Name)
 		}
 	}
-	if len(left) > 0 && scope != orrery.AllScopes { // that exists without a definition
-		return refuse(orrery.Conflict, "scope %q still has %s; move or remove them first", scope, listed(left))
+	if len(left) > 0 && scope != orrery.AllScopes { // the scope * exists without a definition
+		return refuse(orrery.Conflict, "scope %q still has %s; move or remove them first", scope, joinNames(left))
 	}
 	return nil
 }
 
-// keepAccess gives a restored state the scopes and tokens of the one that it replaces, so that nothing that
-// was revoked since returns. Scopes that only the backup has keep confining their jobs, but give no roles.
-// An empty cluster takes all but the logins; the result lists its tokens.
+// keepAccess gives a restored state the scopes and tokens of the state that it replaces, so that revoked
+// access does not return. Scopes that only the backup has keep confining their jobs, but give no roles. An
+// empty cluster takes the backup's scopes and tokens, but not its logins; the result lists those tokens.
 func (s *State) keepAccess(as Raised) (revived []string) {
 	now := as.Work.catalog
 	empty := as.Above.UID == 0 && as.Work.lastToken == 0 && !now.Scoped()

@@ -15,7 +15,7 @@ import (
 // secretsKept is the maximum number of secrets: at their largest, they take 64 MB.
 const secretsKept = 1000
 
-// putSecret sets a secret. Only admins can set one that is restricted to their jobs.
+// putSecret sets a secret. Only admins can set a secret that is restricted to the jobs of admins.
 func (c *transaction) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
 	former := loadSecret(c.t, command.Name)
 	switch {
@@ -27,10 +27,10 @@ func (c *transaction) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
 	secret := &orrerypb.SecretRecord{Name: command.Name, Sealed: command.Sealed, Admin: command.Admin, SetNs: c.at, Author: c.author}
 	if secret.Scope, _ = c.scopeOfSecret(command); former == nil || former.Scope != secret.Scope {
 		losers := slices.DeleteFunc(allIDs(c.t, usesPrefix(secret.Name)), func(uid uint64) bool {
-			return !c.rights.May(orrery.RoleRead, c.scopeOf(uid)) || c.s.catalog.mayUse(c.scopeOf(uid), secret) // others get no veto
+			return !c.rights.May(orrery.RoleRead, c.scopeOf(uid)) || c.s.catalog.mayUse(c.scopeOf(uid), secret) // jobs that the author cannot see do not block the change
 		})
 		if len(losers) > 0 {
-			return refuse(orrery.Conflict, "secret %q: these jobs refer to it, but could not use it: %s; give it their scope, or list it in the secrets of that scope", secret.Name, listed(c.names(losers)))
+			return refuse(orrery.Conflict, "secret %q: these jobs refer to it, but could not use it: %s; give it their scope, or list it in the secrets of that scope", secret.Name, joinNames(c.shownNames(losers)))
 		}
 	}
 	c.t.put(secretKey(command.Name), encode(secret))
@@ -43,7 +43,7 @@ func (c *transaction) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
 func (c *transaction) scopeOfSecret(command *orrerypb.PutSecret) (string, error) {
 	switch former := loadSecret(c.t, command.Name); {
 	case command.Scope != "":
-		return either(command.Scope == orrery.AllScopes, "", command.Scope), nil
+		return ifElse(command.Scope == orrery.AllScopes, "", command.Scope), nil
 	case former != nil:
 		return former.Scope, nil
 	}
@@ -65,7 +65,7 @@ func (c *transaction) removeSecret(command *orrerypb.RemoveSecret) *orrerypb.Ans
 	case former.Admin && !c.author.GetAdmin():
 		return refuseSecret(command.Name)
 	case len(users) > 0 && !command.Force:
-		return refuse(orrery.Conflict, "secret %q: jobs refer to it, and would fail without: %s", command.Name, listed(c.names(users)))
+		return refuse(orrery.Conflict, "secret %q: jobs refer to it, and would fail without: %s", command.Name, joinNames(c.shownNames(users)))
 	}
 	c.t.del(secretKey(command.Name))
 	c.emit(&orrerypb.Event{Kind: EventSecretRemoved, Scope: former.Scope})
@@ -76,7 +76,7 @@ func (c *transaction) removeSecret(command *orrerypb.RemoveSecret) *orrerypb.Ans
 // namesListed is how many names an error lists.
 const namesListed = 20
 
-func listed(names []string) string {
+func joinNames(names []string) string {
 	if len(names) > namesListed {
 		names = append(slices.Clone(names[:namesListed]), "and others")
 	}

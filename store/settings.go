@@ -22,9 +22,6 @@ func refusedByPause() *orrerypb.Answer {
 	return &orrerypb.Answer{Code: string(orrery.Unavailable), Text: WritesPausedText, WritesPaused: true}
 }
 
-// KnowsPauseOfWrites reports whether a state of that version has two pauses.
-func KnowsPauseOfWrites(version uint32) bool { return version >= versionPauseWrites }
-
 func (c *transaction) writesPaused() bool {
 	return c.meta.WritesPaused && !c.s.knobs["ignore-writes-paused"]
 }
@@ -45,6 +42,7 @@ func (c *transaction) setPaused(command *orrerypb.SetPaused) *orrerypb.Answer {
 	}
 	c.pause(schedule, writes)
 	m.OnePause = one
+	c.reviewAllHolds()
 	return &orrerypb.Answer{Changed: true}
 }
 
@@ -78,9 +76,9 @@ func (s *State) FollowsZones(release string) bool {
 	return meta.GetVersion() < versionMoveDue || meta.GetZones() == release
 }
 
-// moveDue moves the next due times of jobs that are as the leader saw them, if the cluster's
-// zone is unchanged. They always stay after the decided ones, unless those are in the future.
-// It releases each job from its pause, unless the item holds it.
+// moveDue moves the next due times of jobs that are as the leader saw them, if the cluster's zone
+// is unchanged. A next due time always stays after the job's decided due times, unless those are in
+// the future. It releases each job from its pause, unless the item holds it.
 func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 	answer := unchanged()
 	if command.ZoneSet != c.meta.ZoneSet {
@@ -92,7 +90,7 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs {
 			continue
 		}
-		if j.LastDecidedNs > c.meta.LastAtNs && c.noteEarly(j) {
+		if j.LastDecidedNs > c.meta.LastAtNs && !claimedByPing(j, c.at) && c.noteEarly(j) {
 			answer.Changed = true
 		}
 		if !c.mayMove(j, moved) {
@@ -109,6 +107,7 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 			c.checkSoon(j, 0)
 		}
 		c.saveJob(j)
+		c.reviewWaitersOf(j, 0)
 		answer.Changed = true
 	}
 	if command.Zones != "" && c.meta.Zones != command.Zones {
@@ -118,8 +117,8 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 	return answer
 }
 
-// mayMove reports whether an item changes a job, and may. A job without a due time gets one from a
-// calendar, or after the clock was ahead.
+// mayMove reports whether an item changes a job, and is allowed to. A job without a due time gets
+// one from a calendar, or after the clock was ahead.
 func (c *transaction) mayMove(j *job, moved *orrerypb.MovedDue) bool {
 	switch next := moved.NextNs; {
 	case next == j.NextNs:
@@ -160,9 +159,6 @@ func (c *transaction) setClusterConfig(command *orrerypb.SetClusterConfig) *orre
 // clocks are corrected, the leader's time steps. The functions below keep that step from ending a
 // wait early or late, and undo decisions about due times that are now in the future.
 
-// KnowsSetClock reports whether a state of that version can follow a step of the leader's time.
-func KnowsSetClock(version uint32) bool { return version >= versionSetClock }
-
 // setClock shifts the start of every timer, so that its remaining time is unchanged. No start
 // ends up in the future.
 func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
@@ -179,6 +175,9 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		x := c.execution(id)
 		move(&x.CreatedNs)
 		move(&x.ReleasedNs)
+		if c.raisedTo(versionGate) && len(x.Slots) == 0 && x.DueNs > x.CreatedNs {
+			x.Revision++ // see startWithin
+		}
 		if x.Watch != nil {
 			move(&x.Watch.SetNs)
 		}

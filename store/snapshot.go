@@ -3,7 +3,6 @@ package store
 import (
 	"bufio"
 	"bytes"
-	"container/heap"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -20,13 +19,12 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// maxPiece bounds the result of Next: 16 MiB take tens of milliseconds, the longest that an
-// apply should wait.
+// maxPiece bounds the result of Next: 16 MiB take tens of milliseconds, the longest that an apply should wait.
 const maxPiece = 16 << 20
 
-// Snapshot is the state at one point in time, written in pieces while applies continue. Several
-// may be open at once; each costs a look-up per change, and memory for records that change
-// before they are written.
+// Snapshot is the state at one point in time, written in pieces while applies continue. Several may
+// be open at once; each costs a look-up per change, and memory for records that change before they
+// are written.
 type Snapshot struct {
 	cut     *cut
 	header  *orrerypb.SnapshotHeader
@@ -225,115 +223,6 @@ func (r *frameReader) broken(err error) error {
 	return orrery.Errorf(orrery.Unavailable, "restore snapshot: at byte %d: %v", r.at, err)
 }
 
-// cut is a point-in-time view of a kv, read in ascending order and in pieces while the kv
-// changes. When a change overwrites a record beyond the cursor for the first time, the cut
-// keeps the old value: its memory grows with the changes, not with the content, and it does not
-// block writers.
-type cut struct {
-	kv     *kv
-	cursor string // all keys up to it have been read; "" before the first
-	kept   formerHeap
-	known  map[string]bool // keys in kept
-	blind  bool            // a knob: keeps nothing, and reads current values
-}
-
-// former is the value of a key when the cut was made.
-type former struct {
-	key, value string
-	had        bool // false: the key did not exist
-}
-
-// cut opens a view of the current content.
-func (k *kv) cut() *cut {
-	c := &cut{kv: k, known: make(map[string]bool)}
-	k.cuts = append(k.cuts, c)
-	return c
-}
-
-// close releases the cut. Closing twice is harmless.
-func (c *cut) close() {
-	i := slices.Index(c.kv.cuts, c)
-	if i < 0 {
-		return
-	}
-	c.kv.cuts = slices.Delete(c.kv.cuts, i, i+1)
-	c.kept, c.known = nil, nil
-	if c.kv.retired {
-		c.kv.retire()
-	}
-}
-
-// preserve is called after every change. If the transaction is then undone, the kept value equals
-// the current one, which is harmless.
-func (c *cut) preserve(key, value string, had bool) {
-	if c.blind || key <= c.cursor || c.known[key] {
-		return
-	}
-	c.known[key] = true
-	heap.Push(&c.kept, former{key: key, value: value, had: had})
-}
-
-// read calls fn for the next records, ascending, until fn returns false; that record counts as
-// read. It returns true if there are no more.
-func (c *cut) read(fn func(key, value string) bool) (done bool) {
-	more := true
-	c.kv.view(func(t *tx) {
-		t.scan("", c.cursor, func(key, value string) bool {
-			if key == c.cursor {
-				return true
-			}
-			if more = c.readKept(key, fn); !more {
-				return false
-			}
-			if len(c.kept) > 0 && c.kept[0].key == key {
-				more = c.give(c.takeKept(), fn)
-			} else {
-				more = c.give(former{key: key, value: value, had: true}, fn)
-			}
-			return more
-		})
-	})
-	return more && c.readKept("", fn)
-}
-
-// readKept reads the kept records before a key; "" means all.
-func (c *cut) readKept(before string, fn func(key, value string) bool) (more bool) {
-	for len(c.kept) > 0 && (before == "" || c.kept[0].key < before) {
-		if !c.give(c.takeKept(), fn) {
-			return false
-		}
-	}
-	return true
-}
-
-// give advances the cursor to the record, and shows it if it existed when the cut was made.
-func (c *cut) give(f former, fn func(key, value string) bool) (more bool) {
-	c.cursor = f.key
-	return !f.had || fn(f.key, f.value)
-}
-
-func (c *cut) takeKept() former {
-	f := heap.Pop(&c.kept).(former)
-	delete(c.known, f.key)
-	return f
-}
-
-// formerHeap is a min-heap by key.
-type formerHeap []former
-
-func (h formerHeap) Len() int           { return len(h) }
-func (h formerHeap) Less(i, j int) bool { return h[i].key < h[j].key }
-func (h formerHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *formerHeap) Push(x any)        { *h = append(*h, x.(former)) }
-
-func (h *formerHeap) Pop() any {
-	last := len(*h) - 1
-	f := (*h)[last]
-	(*h)[last] = former{} // release its strings
-	*h = (*h)[:last]
-	return f
-}
-
 // Restore replaces the whole state by the snapshot in r. Records are copied unchanged,
 // including fields that this build does not know. On error the state is unchanged; the error
 // gives the reason and the byte offset, with code Invalid for an invalid snapshot and
@@ -343,7 +232,7 @@ func (s *State) Restore(r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	in := restoring{frames: frameReader{from: bufio.NewReader(r)}, into: fresh, offers: s.offers}
+	in := snapshotReader{frames: frameReader{from: bufio.NewReader(r)}, into: fresh, offers: s.offers}
 	if err := in.run(); err != nil {
 		_ = fresh.close()
 		return err
@@ -370,8 +259,8 @@ func (s *State) RestoreAt(index, term uint64, r io.Reader) error {
 	return nil
 }
 
-// restoring is a snapshot being read into an empty kv.
-type restoring struct {
+// snapshotReader is a snapshot being read into an empty kv.
+type snapshotReader struct {
 	frames  frameReader
 	into    *kv
 	offers  uint32 // newest version of Apply that the snapshot may need
@@ -380,7 +269,7 @@ type restoring struct {
 	records uint64
 }
 
-func (in *restoring) run() error {
+func (in *snapshotReader) run() error {
 	if err := in.readHeader(); err != nil {
 		return err
 	}
@@ -405,7 +294,7 @@ func (in *restoring) run() error {
 	}
 }
 
-func (in *restoring) readHeader() error {
+func (in *snapshotReader) readHeader() error {
 	kind, body, err := in.frames.read()
 	if err != nil {
 		return err
@@ -422,7 +311,7 @@ func (in *restoring) readHeader() error {
 	return nil
 }
 
-func (in *restoring) chunk(body []byte) error {
+func (in *snapshotReader) chunk(body []byte) error {
 	var c orrerypb.SnapshotChunk
 	if err := proto.Unmarshal(body, &c); err != nil {
 		return in.frames.invalid("invalid chunk: %v", err)
@@ -446,7 +335,7 @@ func (in *restoring) chunk(body []byte) error {
 	return err
 }
 
-func (in *restoring) trailer(body []byte) error {
+func (in *snapshotReader) trailer(body []byte) error {
 	var want orrerypb.SnapshotTrailer
 	if err := proto.Unmarshal(body, &want); err != nil {
 		return in.frames.invalid("invalid trailer: %v", err)
@@ -461,7 +350,7 @@ func (in *restoring) trailer(body []byte) error {
 }
 
 // checkVersion rejects a state that needs a later version of Apply.
-func (in *restoring) checkVersion() error {
+func (in *snapshotReader) checkVersion() error {
 	var record string
 	in.into.view(func(t *tx) { record, _ = t.get(metaKey) })
 	var meta orrerypb.StateMeta
@@ -486,7 +375,7 @@ var recordTypes = map[string]proto.Message{
 // Rewrite copies a snapshot. change receives each record with its message type, and may modify its
 // bytes in place. Errors are those of [State.Restore] for an invalid snapshot, or those of w.
 func Rewrite(w io.Writer, r io.Reader, change func(record []byte, is protoreflect.MessageDescriptor)) error {
-	in := restoring{frames: frameReader{from: bufio.NewReader(r)}}
+	in := snapshotReader{frames: frameReader{from: bufio.NewReader(r)}}
 	if err := in.readHeader(); err != nil {
 		return err
 	}

@@ -24,35 +24,36 @@ import (
 // State is the replicated state of one server. Only Apply and Restore change it. It belongs to
 // one actor and is not safe for concurrent use.
 type State struct {
-	kv          *kv
-	offers      uint32 // newest version of Apply that it can be raised to
-	noHistory   bool   // keeps no history, see OpenBare
-	index       uint64 // of the last applied entry
-	term        uint64
-	declared    uint32 // the version that the last entry needs, according to its proposer
-	meta        *orrerypb.StateMeta
-	versions    versions
-	catalog     *Catalog
-	maxBookings int                   // MaxBookings, except in tests
-	knobs       map[string]bool       // rules that are broken on purpose
-	applied     uint64                // commands since Open; only for the knob "diverge"
-	bug         func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob
-	faults      []string              // panics of commands; only for CheckInvariants
+	kv              *kv
+	offers          uint32 // newest version of Apply that it can be raised to
+	noHistory       bool   // keeps no history, see OpenBare
+	index           uint64 // of the last applied entry
+	term            uint64
+	declaredVersion uint32 // the version that the last entry needs, according to its proposer
+	meta            *orrerypb.StateMeta
+	versions        versionCache
+	catalog         *Catalog
+	holdCache       holdCache
+	maxBookings     int                   // MaxBookings, except in tests
+	knobs           map[string]bool       // rules that are broken on purpose
+	applied         uint64                // commands since Open; only for the knob "diverge"
+	bug             func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob
+	faults          []string              // panics of commands; only for CheckInvariants
 
 	// While a log of an earlier release is replayed: see dropped.go.
-	twin     *twin
-	disputed bool // the adopted records contain a job that needs a twin
-	ungated  bool // this is a twin
-	dropped  []*orrerypb.DroppedWrite
-	recalled []*orrerypb.DroppedWrite // see RecallDropped
+	twin           *twin
+	hasDisputedJob bool // the adopted records contain a job that needs a twin
+	isTwin         bool // this is a twin
+	dropped        []*orrerypb.DroppedWrite
+	recalled       []*orrerypb.DroppedWrite // see RecallDropped
 
 	// unsuccessful contains the closed executions that neither succeeded nor were skipped. It
 	// is an index, as these are rare but often searched for. It is derived from the records.
 	unsuccessful btree.Set[uint64]
 
-	// jobIndex caches properties of jobs, and ends counts recent outcomes. Both are derived too.
-	jobIndex jobIndex
-	ends     ends
+	// jobIndex caches properties of jobs, and endCounts counts recent outcomes. Both are derived too.
+	jobIndex  jobIndex
+	endCounts endCounts
 }
 
 // Open returns an empty in-memory state that offers Version. Close it, or a goroutine leaks.
@@ -71,17 +72,17 @@ func OpenBare() *State {
 func (s *State) adopt(records *kv, index, term uint64) {
 	s.kv, s.index, s.term, s.maxBookings = records, index, term, MaxBookings
 	s.versions.clear()
-	s.unsuccessful, s.jobIndex, s.ends = btree.Set[uint64]{}, jobIndex{}, ends{}
+	s.unsuccessful, s.jobIndex, s.endCounts = btree.Set[uint64]{}, jobIndex{}, endCounts{}
 	records.view(func(t *tx) {
 		s.meta = loadMeta(t)
-		s.disputed = !s.rulesOfVersion6() && hasDisputed(t)
+		s.hasDisputedJob = !s.rulesOfVersion6() && hasDisputed(t)
 		s.catalog = loadCatalog(t, s.meta)
-		s.ends.cut = s.meta.LastAtNs
+		s.endCounts.cut = s.meta.LastAtNs
 		t.scan(execSpace, "", func(key, value string) bool {
 			if isUnsuccessful(uint32(peekNumber(value, executionOutcome))) {
 				s.unsuccessful.Insert(lastNumber(key))
 			}
-			s.ends.recall(value, s.meta.LastAtNs)
+			s.endCounts.recall(value, s.meta.LastAtNs)
 			return true
 		})
 		j := new(orrerypb.JobState)
@@ -159,7 +160,7 @@ func (s *State) Apply(index, term uint64, e *orrerypb.Entry) ([]*orrerypb.Answer
 	if index <= s.index {
 		panic(fmt.Sprintf("store: entry %d was delivered after entry %d", index, s.index))
 	}
-	s.index, s.term, s.declared = index, term, e.GetNeedsVersion()
+	s.index, s.term, s.declaredVersion = index, term, e.GetNeedsVersion()
 	if len(e.GetCommands()) == 0 {
 		return nil, nil
 	}

@@ -152,7 +152,7 @@ func TestTheDaysAreBounded(t *testing.T) {
 
 // The cache of versions affects only performance.
 func TestVersionCacheIsBounded(t *testing.T) {
-	var v versions
+	var v versionCache
 	for uid := uint64(1); uid <= 3*versionsCached; uid++ {
 		v.put(define(&orrerypb.JobRecord{Uid: uid, Version: 1, Job: &orrerypb.Job{}}, orrery.CompatDefault))
 		if v.get(1, 1) == nil {

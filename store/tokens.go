@@ -18,7 +18,8 @@ const (
 	// expiredKept is how long a token stays after its end, so that its users can be told why it fails.
 	expiredKept = 7 * 24 * time.Hour
 
-	// loginsKept is how many logins one person has, the latest: nobody can use up those of everyone.
+	// loginsKept is how many logins are kept for one person, the latest ones, so that nobody can
+	// exhaust the cluster's limit.
 	loginsKept = 32
 
 	// maxTokenBytes holds the 200 groups that providers send at most.
@@ -120,7 +121,7 @@ func (c *transaction) createToken(request *orrerypb.TokenRecord) *orrerypb.Answe
 	token := proto.CloneOf(request)
 	token.Id, token.CreatedNs, token.UsedNs, token.Author = c.meta.LastToken, c.at, 0, c.author
 	putToken(c.t, token)
-	c.addAudit(&orrerypb.AuditRecord{Action: either(token.Scope == "", ActionLogIn, ActionCreateToken), About: token.Name, Scope: token.Scope})
+	c.addAudit(&orrerypb.AuditRecord{Action: ifElse(token.Scope == "", ActionLogIn, ActionCreateToken), About: token.Name, Scope: token.Scope})
 	return &orrerypb.Answer{Changed: true, Tokens: []uint64{token.Id}}
 }
 
@@ -150,7 +151,7 @@ func (c *transaction) revoke(tokens ...*orrerypb.TokenRecord) *orrerypb.Answer {
 	dropTokens(c.t, tokens)
 	for _, token := range tokens {
 		answer.Tokens = append(answer.Tokens, token.Id)
-		c.addAudit(&orrerypb.AuditRecord{Action: either(token.Scope == "", ActionEndLogin, ActionRevokeToken), About: token.Name, Scope: token.Scope})
+		c.addAudit(&orrerypb.AuditRecord{Action: ifElse(token.Scope == "", ActionEndLogin, ActionRevokeToken), About: token.Name, Scope: token.Scope})
 	}
 	c.emit(&orrerypb.Event{Kind: EventTokensRevoked, Count: uint64(len(tokens))})
 	return answer

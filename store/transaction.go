@@ -20,11 +20,11 @@ type transaction struct {
 	revised bool             // named definitions have changed since the command was computed
 	events  []*orrerypb.Event
 
-	jobs       map[uint64]*job
-	executions map[uint64]*execution
-	unsaved    []*job // records to write, in the order of their first save
-	unwritten  []*execution
-	day        *orrerypb.DayCount // the day being counted; nil once written
+	jobs            map[uint64]*job
+	executions      map[uint64]*execution
+	dirtyJobs       []*job // records to write, in the order of their first save
+	dirtyExecutions []*execution
+	day             *orrerypb.DayCount // the day being counted; nil once written
 
 	stopping uint64 // the backfill whose executions are being ended; 0: none
 
@@ -40,6 +40,9 @@ type job struct {
 	marks       bookingMarks // likewise
 	dirty, gone bool
 	blocked     bool // no waiting execution may start
+	admitting   int  // see transaction.admitting, as for the following
+	justPaused  bool // this command has begun its pause of pause_after, which the holds do not have yet
+	reviewAfter bool
 	noMember    bool // its catch-ups find no member
 }
 
@@ -55,7 +58,7 @@ type execution struct {
 
 func newTransaction(s *State, t *tx) *transaction {
 	return &transaction{
-		s: s, t: t, meta: s.meta, rights: everything,
+		s: s, t: t, meta: s.meta, rights: allRights,
 		jobs: make(map[uint64]*job), executions: make(map[uint64]*execution),
 	}
 }
@@ -120,21 +123,21 @@ func (c *transaction) saveJob(j *job) {
 		c.hold(j, "", 0)
 	}
 	if due := wakeOf(j.JobState); due != j.due {
-		c.move(dueKey, j.Uid, j.due, due)
+		c.moveInIndex(dueKey, j.Uid, j.due, due)
 		j.due = due
 	}
 	if expiry := expiryOf(j.JobState, j.def, c.keepsExpired()); expiry != j.expiry {
-		c.move(expiryKey, j.Uid, j.expiry, expiry)
+		c.moveInIndex(expiryKey, j.Uid, j.expiry, expiry)
 		j.expiry = expiry
 	}
 	if !j.dirty {
 		j.dirty = true
-		c.unsaved = append(c.unsaved, j)
+		c.dirtyJobs = append(c.dirtyJobs, j)
 	}
 }
 
-// move changes the position of a number in an index ordered by time. 0 means none.
-func (c *transaction) move(key func(int64, uint64) string, id uint64, from, to int64) {
+// moveInIndex changes the position of a number in an index ordered by time. 0 means none.
+func (c *transaction) moveInIndex(key func(int64, uint64) string, id uint64, from, to int64) {
 	if from != 0 {
 		c.t.del(key(from, id))
 	}
@@ -151,7 +154,7 @@ func (c *transaction) save(x *execution) {
 	c.setShare(x, shareOf(x.ExecutionRecord))
 	if !x.dirty {
 		x.dirty = true
-		c.unwritten = append(c.unwritten, x)
+		c.dirtyExecutions = append(c.dirtyExecutions, x)
 	}
 }
 
@@ -181,6 +184,7 @@ func (c *transaction) setShare(x *execution, to share) {
 	}
 	to.apply(j.JobState, x.share)
 	c.meta.BackfillsWaiting += to.backfillsWaiting - x.share.backfillsWaiting
+	c.meta.Held += to.held - x.share.held
 	if by := to.awaiting - x.share.awaiting; by != 0 {
 		c.meta.Awaiting += by
 		c.updateBackfill(x.Backfill, func(b *orrerypb.BackfillRecord) { b.Awaiting += by })
@@ -213,7 +217,7 @@ func (c *transaction) drop(x *execution) {
 func (c *transaction) undo() {
 	s := c.s
 	s.versions.clear()
-	s.ends.fresh, s.jobIndex.streaks.fresh = s.ends.fresh[:0], s.jobIndex.streaks.fresh[:0]
+	s.endCounts.fresh, s.jobIndex.streaks.fresh = s.endCounts.fresh[:0], s.jobIndex.streaks.fresh[:0]
 	s.kv.view(func(t *tx) {
 		s.meta = loadMeta(t)
 		if s.catalog.Revision() != s.meta.Revision {
@@ -235,7 +239,7 @@ func (c *transaction) undo() {
 
 // flush writes the saved records.
 func (c *transaction) flush() {
-	for _, x := range c.unwritten {
+	for _, x := range c.dirtyExecutions {
 		x.dirty = false
 		if x.gone {
 			continue
@@ -250,7 +254,7 @@ func (c *transaction) flush() {
 			c.s.unsuccessful.Insert(x.Id)
 		}
 	}
-	for _, j := range c.unsaved {
+	for _, j := range c.dirtyJobs {
 		j.dirty = false
 		if j.Bookings+j.BookingsDone > 0 || j.marks != (bookingMarks{}) {
 			c.markBookings(j)
@@ -260,7 +264,7 @@ func (c *transaction) flush() {
 		}
 		c.s.jobIndex.update(j.JobState)
 	}
-	c.unwritten, c.unsaved = c.unwritten[:0], c.unsaved[:0]
+	c.dirtyExecutions, c.dirtyJobs = c.dirtyExecutions[:0], c.dirtyJobs[:0]
 	c.flushDay()
 	c.t.put(metaKey, encode(c.meta))
 }
@@ -286,132 +290,3 @@ func (c *transaction) releaseVersion(j *job, version uint64) {
 }
 
 func (x *execution) closed() bool { return x.Outcome != uint32(orrery.OutcomeNone) }
-
-// The kinds of events, a closed list. Besides the fields listed here, each event has an index, its
-// position among the events of its entry, and a stamp. An event about a job has the job, uid, version
-// and scope, and one about an execution also its cause and its backfill.
-const (
-	EventJobPut      = "job_put"      // next
-	EventJobDeleted  = "job_deleted"  // reason: over, if no client requested it
-	EventJobOver     = "job_over"     // ephemeral and done; stays for jobs that need it, and is not due
-	EventJobEnabled  = "job_enabled"  // next
-	EventJobDisabled = "job_disabled" //
-
-	EventDecided = "decided" // the head due was decided; next, number of fires, and skips: due to skipped_to, reason, name of the pause
-
-	EventDueMoved   = "due_moved"   // the head moved from due to next, because of newer zone data, a new zone of the cluster, or a calendar
-	EventPassedOver = "passed_over" // part of a decision that had fired early: due and cause, or due, skipped_to and reason
-	EventRanEarly   = "ran_early"   // the due times from due to skipped_to have fired, and are ahead again after a step of the time
-	EventDueAgain   = "due_again"   // on request, the head moved from due back to next, and early runs are repeated
-	EventJobHeld    = "job_held"    // the head due waits until next, for the pause name
-
-	EventCalendarPut     = "calendar_put"     // name, version
-	EventCalendarDeleted = "calendar_deleted" // name, version
-	EventPausePut        = "pause_put"        // or resumed: name, version
-	EventPauseDeleted    = "pause_deleted"    // name, version; reason: over, if no client requested it
-	EventResourcePut     = "resource_put"     // name, version
-	EventResourceDeleted = "resource_deleted" // name, version
-	EventScopePut        = "scope_put"        // name, version
-	EventScopeDeleted    = "scope_deleted"    // name, version
-	EventWatchesChanged  = "watches_changed"  // triggers on files or brokers, or secrets that they may use
-
-	EventBooked           = "booked"            // name: the key, due; reason: replaced
-	EventBookingCancelled = "booking_cancelled" // name: the key
-	EventBookingsDue      = "bookings_due"      // a booking of the job can start at next, which is earlier than before
-
-	EventExecutionCreated = "execution_created" // execution, due, date, parent, root
-	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank, lined
-	EventLeftLine         = "left_line"         // it waited for resources, and waits for another execution of its job again
-	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
-	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause, lined
-	EventCancelling       = "cancelling"        // no further attempts: reason
-	EventMissed           = "missed"            // it did not start in time, and still may: reason, due, skipped_to
-	EventWatched          = "watched"           // it started, and is reported if it takes longer than for_ns
-	EventSlow             = "slow"              // it takes longer than for_ns
-
-	EventWaiting  = "waiting"  // it waits for other jobs: due, date
-	EventReleased = "released" // that wait, or the one for its turn in a backfill, is over: due, date
-
-	EventBackfillStarted   = "backfill_started"   // backfill, its first job, count
-	EventBackfillCancelled = "backfill_cancelled" // backfill, its first job
-	EventBackfillEnded     = "backfill_ended"     // likewise; all its executions are closed
-
-	EventFinishWatched = "finish_watched" // the job's finish_by is checked at next, or never: date
-	EventLate          = "late"           // it cannot hold: date, due: the promised time, next: the expected end, reason: the culprit
-
-	EventAttemptAssigned = "attempt_assigned" // attempt, member, incarnation
-	EventAttemptEnded    = "attempt_ended"    // outcome, reason; late: without any other effect
-	EventAttemptLost     = "attempt_lost"     // reason
-	EventBackoffSet      = "backoff_set"      // for_ns, of the attempt that ended
-
-	EventAttemptWithdrawn = "attempt_withdrawn" // it never started, and its slot is placed again: reason
-	EventAttemptOrphaned  = "attempt_orphaned"  // another machine has its member's name, and it may still run
-	EventAttemptFound     = "attempt_found"     // its own machine has the name again
-
-	EventOutboxAdded   = "outbox_added"   // a chain decision is due: job is the child; parent, root
-	EventOutboxSettled = "outbox_settled" // it was carried out: execution, parent, root
-
-	EventNotificationDropped = "notification_dropped" // execution, notification: the outbox was full
-
-	EventPaused           = "paused"          // due times are not fired
-	EventUnpaused         = "unpaused"        //
-	EventWritesPaused     = "writes_paused"   // jobs are neither created nor changed
-	EventWritesUnpaused   = "writes_unpaused" //
-	EventConfigSet        = "config_set"
-	EventClockSet         = "clock_set"         // the leader's time was set forward by for_ns, or back
-	EventVersionRaised    = "version_raised"    // version
-	EventHistoryForgotten = "history_forgotten" // count
-	EventHistoryCleared   = "history_cleared"   // count
-	EventSecretSet        = "secret_set"        // or replaced
-	EventSecretRemoved    = "secret_removed"    //
-	EventTokensRevoked    = "tokens_revoked"    // or logins: count
-
-	EventCommandPanicked = "command_panicked" // a bug: the command had no effect. reason, and its job or execution
-)
-
-// emit adds an event.
-func (c *transaction) emit(e *orrerypb.Event) {
-	if c.s.bug != nil {
-		c.s.bug(e)
-	}
-	e.Index, e.Nth, e.AtNs = c.s.index, uint32(len(c.events)), c.at
-	c.events = append(c.events, e)
-}
-
-// emitJob adds an event about a job.
-func (c *transaction) emitJob(j *job, e *orrerypb.Event) {
-	e.Job, e.Uid, e.Version, e.Scope = j.Name, j.Uid, j.Version, j.Scope
-	c.emit(e)
-}
-
-// emitExecution adds an event about an execution, with its cause, under the version it fired
-// under.
-func (c *transaction) emitExecution(x *execution, e *orrerypb.Event) {
-	e.Job, e.Uid, e.Version, e.Execution, e.Cause = x.JobName, x.Uid, x.JobVersion, x.Id, x.Cause
-	e.Backfill, e.Scope = x.Backfill, x.Scope
-	c.emit(e)
-}
-
-func (c *transaction) emitCreated(x *execution) {
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, DueNs: x.DueNs, Date: x.Date, Parent: x.Parent, Root: x.Root, Repairs: x.Repairs, Name: x.Booking})
-}
-
-func (c *transaction) emitReady(x *execution) {
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: len(x.def.Job.Uses) > 0})
-}
-
-// emitAttempt adds an event about the current or an earlier attempt of a slot.
-func (c *transaction) emitAttempt(x *execution, slot int, a *orrerypb.AttemptRecord, e *orrerypb.Event) {
-	e.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(slot), N: a.N, Fence: a.Fence}
-	e.Member, e.Outcome, e.Reason = a.Member, a.Outcome, a.Reason
-	c.emitExecution(x, e)
-}
-
-func (c *transaction) emitClosed(x *execution) {
-	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Date: x.Date, Root: x.Root}
-	if x.Outcome == uint32(orrery.OutcomeSkipped) {
-		e.Kind, e.SkippedToNs, e.Parent, e.Name = EventSkipped, x.SkippedToNs, x.Blocker, x.Pause
-		e.Lined = x.def != nil && len(x.def.Job.Uses) > 0
-	}
-	c.emitExecution(x, e)
-}

@@ -25,8 +25,8 @@ func CheckValues(def *Definition, values *orrerypb.Values) error {
 
 // ValuesOf returns the values of an execution of a job. The error says what does not fit.
 func ValuesOf(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, error) {
-	if len(job.Params) == 0 {
-		return nil, nil
+	if err := job.Params.CheckDeclared(wire.ToGiven(x.Given)); err != nil || len(job.Params) == 0 {
+		return nil, err
 	}
 	var parents []orrery.Parent
 	for _, need := range job.Needs {
@@ -82,7 +82,7 @@ func rootValues(x *execution) *orrerypb.Values {
 	return values
 }
 
-// inherit returns what a job gets of a root's values. The secret ones do not enter another defined scope,
+// inherit returns what a job gets of a root's values. Secret values do not enter another defined scope,
 // whose writers could have their job print them.
 func (c *transaction) inherit(j *job, values *orrerypb.Values) *orrerypb.Values {
 	if len(values.GetSealed()) > 0 && values.Scope != j.Scope && c.s.catalog.Scope(j.Scope) != nil {
@@ -121,8 +121,8 @@ func resultsByMember(x *orrerypb.ExecutionRecord) map[string]map[string]string {
 	return all
 }
 
-// keepResults prepares a record for the result of a slot's latest attempt. Only those of the last
-// attempt count, so earlier ones are dropped.
+// keepResults prepares a record for the result of a slot's latest attempt. Only the results of the
+// last attempt count, so those of earlier attempts are dropped.
 func (c *transaction) keepResults(x *execution, slot *orrerypb.SlotRecord) {
 	last := lastAttempt(slot)
 	if !c.raisedTo(versionValues) {
@@ -136,7 +136,7 @@ func (c *transaction) keepResults(x *execution, slot *orrerypb.SlotRecord) {
 			}
 		}
 	}
-	x.ByMember = x.ByMember || len(last.Result.GetResults()) > 0 && onSeveral(x.def, x.ExecutionRecord)
+	x.ByMember = x.ByMember || len(last.Result.GetResults()) > 0 && runsOnSeveral(x.def, x.ExecutionRecord)
 }
 
 // withResults returns a copy of a result with other results.
@@ -146,8 +146,8 @@ func withResults(r *orrerypb.Result, results map[string]string) *orrerypb.Result
 	return r
 }
 
-// onSeveral reports whether a job asks for all matching members or for several, or the cluster's settings gave
+// runsOnSeveral reports whether a job asks for all matching members or for several, or the cluster's settings gave
 // an execution several.
-func onSeveral(def *Definition, x *orrerypb.ExecutionRecord) bool {
+func runsOnSeveral(def *Definition, x *orrerypb.ExecutionRecord) bool {
 	return len(x.Slots) > 1 || def.Job.Placement(orrery.ClusterConfig{}).Count() != 1
 }

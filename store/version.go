@@ -93,13 +93,16 @@ const (
 
 // Features of version 7.
 const (
-	versionCompare    = 7 // servers compare their states
-	versionReplay     = 7 // jobs elsewhere from before version 6 are indexed; dropped writes are recorded
-	versionMissedNews = 7 // missed runs are notified by default
-	versionLegacy     = 7 // records say whether their job is legacy
-	versionFiredOnce  = 7 // a due time that has fired stays decided when the time steps back
-	versionOrphans    = 7 // attempts stay open when another machine takes their member's name
-	versionTook       = 7 // executions record their run time
+	versionCompare       = 7 // servers compare their states
+	versionReplay        = 7 // jobs elsewhere from before version 6 are indexed; dropped writes are recorded
+	versionMissedNews    = 7 // missed runs are notified by default
+	versionRepairPrefers = 7 // the repair of a file's run goes to the member that has the file
+	versionKeptTurn      = 7 // overlap: replace cancels no catch-up or repair that was waiting for its turn
+	versionLegacy        = 7 // records say whether their job is legacy
+	versionFiredOnce     = 7 // a due time that has fired stays decided when the time steps back
+	versionOrphans       = 7 // attempts stay open when another machine takes their member's name
+	versionTook          = 7 // executions record their run time
+	versionGate          = 7 // pauses hold starts; waiting executions follow edits; a date is open while runs are due for it
 )
 
 // TooOld is the value with which Apply panics if the cluster was raised to a version that this
@@ -184,6 +187,8 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 		return versionPings
 	case *orrerypb.Command_MarkOrphan:
 		return versionOrphans
+	case *orrerypb.Command_Holds, *orrerypb.Command_Release:
+		return versionGate
 	case *orrerypb.Command_RerunEarly:
 		return versionFiredOnce
 	case *orrerypb.Command_SetClock:
@@ -233,6 +238,33 @@ func usesValues(j *orrerypb.Job) bool {
 	return len(j.GetParams())+len(j.GetTriggers())+len(j.GetUses()) > 0 || j.GetPauseAfter() != 0
 }
 
+// KnowsTally reports whether a state of that version keeps counts that a job imports.
+func KnowsTally(version uint32) bool { return version >= versionTally }
+
+// KnowsPauseOfWrites reports whether a state of that version has two pauses.
+func KnowsPauseOfWrites(version uint32) bool { return version >= versionPauseWrites }
+
+// KnowsUnplaced reports whether a state of that version handles executions without a member.
+func KnowsUnplaced(version uint32) bool { return version >= versionPlacement }
+
+// KnowsLists reports whether a state of that version can write a list of jobs atomically.
+func KnowsLists(version uint32) bool { return version >= versionLists }
+
+// KnowsSetClock reports whether a state of that version can follow a step of the leader's time.
+func KnowsSetClock(version uint32) bool { return version >= versionSetClock }
+
+// KnowsDates reports whether a state of that version has dates, waits, backfills and finish_by.
+func KnowsDates(version uint32) bool { return version >= versionDates }
+
+// KnowsOrphans reports whether a state of that version records orphaned attempts.
+func KnowsOrphans(version uint32) bool { return version >= versionOrphans }
+
+// KnowsHolds reports whether a state of that version holds and releases executions, and knows the dates of backfills.
+func KnowsHolds(version uint32) bool { return version >= versionGate }
+
+// knowsPings reports whether the executor "elsewhere" has its meaning.
+func (s *State) knowsPings() bool { return s.rulesOfVersion6() }
+
 // KnowsCompat reports whether jobs can have a Compat in a state of that version.
 func KnowsCompat(version uint32) bool { return version >= versionCompat }
 
@@ -259,18 +291,17 @@ func (c *transaction) raisedTo(version uint32) bool {
 	return version <= c.meta.Version || version <= c.s.offers && c.s.knobs["apply-new-early"]
 }
 
-// unknown is the panic value for a command that this release does not know. As with [TooOld],
-// the server stops.
-type unknown string
+// unknownPanic is the panic value for a command that this release does not know. As with [TooOld], the server stops.
+type unknownPanic string
 
-const unknownCommand unknown = "store: command has no body, or one that this version should know but does not"
+const unknownCommand unknownPanic = "store: command has no body, or one that this version should know but does not"
 
-// needs returns the version that a command of the current entry needs. Its texts only count as far
-// as the proposer said so. Every release says it; an entry that does not was built by a program
-// from this release's commands.
+// needs returns the version that a command of the current entry needs. The command's texts count
+// only up to the version that the proposer declared. Every release declares one; an entry without
+// it was built by a program from this release's commands.
 func (s *State) needs(command *orrerypb.Command) uint32 {
 	needs := fieldsNeed(command)
-	if text := textNeeds(command.GetPutJob().GetJob()); s.declared == 0 || s.ungated || text <= s.declared {
+	if text := textNeeds(command.GetPutJob().GetJob()); s.declaredVersion == 0 || s.isTwin || text <= s.declaredVersion {
 		return max(needs, text)
 	}
 	return needs
@@ -298,7 +329,7 @@ func (s *State) asProposed(command *orrerypb.Command) *orrerypb.Command {
 
 // hasLaterFields reports whether a command of the current entry has fields of version 6 that its proposer did not know.
 func (s *State) hasLaterFields(command *orrerypb.Command) bool {
-	return s.declared != 0 && s.declared < versionUngated && !s.rulesOfVersion6() && fieldsNeed(command) == versionUngated
+	return s.declaredVersion != 0 && s.declaredVersion < versionUngated && !s.rulesOfVersion6() && fieldsNeed(command) == versionUngated
 }
 
 // checkRaised rejects a command that needs a later version than the state has. A version that
@@ -326,7 +357,7 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	c.meta.Version = command.Version
 	c.emit(&orrerypb.Event{Kind: EventVersionRaised, Version: uint64(command.Version)})
 	c.s.versions.clear() // what a definition means depends on the version; see State.define
-	c.raiseLegacy(former)
+	c.migrateLegacy(former)
 	if former < versionPauseWrites && c.raisedTo(versionPauseWrites) {
 		c.migratePause()
 	}
@@ -343,5 +374,12 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	if former < versionEnds && c.keepsExpired() {
 		c.migrateExpiries()
 	}
+	c.reviewAllHolds()
 	return &orrerypb.Answer{Changed: true}
 }
+
+// Withdraws reports whether a state of that version withdraws attempts that never started.
+func Withdraws(version uint32) bool { return version >= versionWithdrawn }
+
+// Strands reports whether a state of that version ends slots whose member does not return.
+func Strands(version uint32) bool { return version >= versionStranded }

@@ -1,42 +1,41 @@
 package store
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Each execution runs for a date, which the leader computes and a chain inherits. A job remembers
-// how it last ended on each recent date. A run whose wait_for these ends do not satisfy waits in a
-// lane of its own, where the overlap policy does not see it.
-
-// KnowsDates reports whether a state of that version has dates, waits, backfills and finish_by.
-func KnowsDates(version uint32) bool { return version >= versionDates }
+// how it last ended on each recent date. If these ends do not satisfy the wait_for of a run, the
+// run waits in a lane of its own, where the overlap policy does not see it.
 
 // date returns the date of the current command, in UTC.
 func (c *transaction) date() orrery.Date { return orrery.DateOf(wire.Time(c.at), time.UTC) }
 
-// dated returns the date to store with an execution.
-func (c *transaction) dated(date int32) int32 {
+// dateToStore returns the date to store with an execution.
+func (c *transaction) dateToStore(date int32) int32 {
 	if !c.raisedTo(versionDates) {
 		return 0
 	}
 	return date
 }
 
-// dateAt is like dated, for one of a list. Commands of older leaders have none.
+// dateAt is like dateToStore, for the i-th date of a list. Commands of older leaders have no dates.
 func (c *transaction) dateAt(dates []int32, i int) int32 {
 	if i >= len(dates) {
 		return 0
 	}
-	return c.dated(dates[i])
+	return c.dateToStore(dates[i])
 }
 
 const (
-	// datesKept is on how many dates a job's ends are kept if others wait for it: a month.
+	// datesKept is the number of dates for which a job's ends are kept if other jobs wait for it: a month.
 	datesKept = 32
 
 	// fewDatesKept is that number for all other jobs: yesterday, today and tomorrow, so that a new
@@ -81,10 +80,11 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 	if x.Date == 0 || j.Deleted {
 		return
 	}
-	if x.Outcome != uint32(orrery.OutcomeSucceeded) || j.Finish != nil { // a skip may end the hope to make up for a failure
+	if x.Outcome != uint32(orrery.OutcomeSucceeded) || j.Finish != nil { // a skipped run can no longer make up for a failure
 		c.checkSoon(j, x.Date)
 	}
-	if x.Outcome == uint32(orrery.OutcomeSkipped) {
+	defer c.reviewWaitersOf(j, x.Date)
+	if x.Outcome == uint32(orrery.OutcomeSkipped) || c.droppedWithBackfill(x) {
 		return
 	}
 	waiters, kept := linkedIDs(c.t, j.Name, edgeWaits), fewDatesKept
@@ -100,7 +100,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 		}
 	}
 	c.saveJob(j)
-	if c.s.knobs["never-release"] {
+	if c.s.knobs["never-release"] || c.raisedTo(versionGate) {
 		return
 	}
 	for _, uid := range waiters {
@@ -108,10 +108,44 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 	}
 }
 
-// missing returns the jobs that have not ended as the current wait_for of a job requires, on the
+// reviewWaitersOf examines the executions that wait for a job, or for one that runs after it: those for a date, or all if
+// date is 0.
+func (c *transaction) reviewWaitersOf(j *job, date int32) {
+	if c.meta.Awaiting == 0 || !c.raisedTo(versionGate) || j.Deleted || c.s.knobs["never-release"] {
+		return
+	}
+	for _, uid := range c.descendants(j, edgeNeeds) {
+		if awaited := c.job(uid); awaited != nil {
+			for _, waiter := range linkedIDs(c.t, awaited.Name, edgeWaits) {
+				c.reviewWaits(waiter, ifElse(date == 0, lanePrefix(waiter, laneAwaiting), awaitPrefix(waiter, date)))
+			}
+		}
+	}
+}
+
+// admitting keeps the dates of a job open while new executions are on their way into the indices, until done is called.
+func (c *transaction) admitting(j *job) (done func()) {
+	j.admitting++
+	return func() {
+		if j.admitting--; j.admitting == 0 && j.reviewAfter {
+			j.reviewAfter = false
+			c.reviewWaitersOf(j, 0)
+		}
+	}
+}
+
+// reviewWaitsAfterEdit examines the executions whose wait an edit of a job may end.
+func (c *transaction) reviewWaitsAfterEdit(j *job) {
+	if j.Awaiting > 0 {
+		c.reviewWaits(j.Uid, lanePrefix(j.Uid, laneAwaiting))
+	}
+	c.reviewWaitersOf(j, 0)
+}
+
+// unmetWaits returns the jobs that have not ended as the current wait_for of a job requires, on the
 // date of an execution. A backfill only counts its own jobs and its own ends.
-func (c *transaction) missing(j *job, x *execution) (names []string) {
-	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 || byHand(x) || x.Booking != "" || c.s.knobs["ignore-wait-for"] {
+func (c *transaction) unmetWaits(j *job, x *execution) (names []string) {
+	if len(j.def.Job.WaitFor) == 0 || x.Date == 0 || gate.Of(sourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || c.s.knobs["ignore-wait-for"] {
 		return nil
 	}
 	backfill := loadBackfill(c.t, x.Backfill)
@@ -133,11 +167,43 @@ func (c *transaction) missing(j *job, x *execution) (names []string) {
 		if c.s.knobs["wait-for-any-date"] {
 			end = orrery.Outcome(awaited.LastOutcome)
 		}
-		if end == orrery.OutcomeNone || !need.On.Matches(end) {
+		if end == orrery.OutcomeNone || !need.On.Matches(end) || c.isDateOpen(awaited, x) {
 			names = append(names, need.Job)
 		}
 	}
 	return names
+}
+
+// isDateOpen reports whether a job will run again for the date of a waiter: it, or a job that it runs after, has a run
+// that was due by the waiter's time and has not ended.
+func (c *transaction) isDateOpen(awaited *job, waiter *execution) bool {
+	if !c.raisedTo(versionGate) || c.s.knobs["first-end-closes-date"] {
+		return false
+	}
+	due := cmp.Or(waiter.DueNs, waiter.CreatedNs)
+	counts := func(date int32, backfill uint64) bool { return date == waiter.Date && backfill == waiter.Backfill }
+	chained := func(root uint64) bool { return root < waiter.Id || waiter.Backfill != 0 } // a backfill's ids are by job
+	for chain, seen := []*job{awaited}, []*job{}; len(chain) > 0; chain = chain[1:] {
+		j := chain[0]
+		if waiter.Backfill == 0 && (j.admitting > 0 || isDue(dueOf(j.JobState), due)) {
+			j.reviewAfter = j.admitting > 0
+			return true
+		}
+		for _, id := range openIDs(c.t, j.Uid) {
+			if x := c.execution(id); counts(x.Date, x.Backfill) && (isDue(x.DueNs, due) || len(x.Parents) > 0 && chained(x.Root)) {
+				return true
+			}
+		}
+		if j.Outbox > 0 && slices.ContainsFunc(outboxOf(c.t, j.Uid), func(row *orrerypb.OutboxRow) bool { return counts(row.Date, row.Backfill) && chained(row.Root) }) {
+			return true
+		}
+		for _, need := range j.def.Job.Needs {
+			if parent := c.jobNamed(need.Job); parent != nil && !slices.Contains(seen, parent) {
+				chain, seen = append(chain, parent), append(seen, parent)
+			}
+		}
+	}
+	return false
 }
 
 // byHand reports whether a user asked for this very execution.
@@ -145,10 +211,11 @@ func byHand(x *execution) bool {
 	return orrery.CauseKind(x.Cause) == orrery.CauseManual || orrery.CauseKind(x.Cause) == orrery.CauseRepair
 }
 
-// await makes a new execution wait if its jobs have not ended, and reports whether it does. It
-// replaces the one that waits for the same date, so a frequent schedule does not pile up.
+// await makes a new execution wait if the jobs in its wait_for have not ended, and reports whether
+// it waits. It replaces an execution that waits for the same date, so the runs of a frequent
+// schedule do not pile up.
 func (c *transaction) await(j *job, x *execution) bool {
-	names := c.missing(j, x)
+	names := c.unmetWaits(j, x)
 	if len(names) == 0 {
 		return false
 	}
@@ -165,21 +232,35 @@ func (c *transaction) await(j *job, x *execution) bool {
 	return true
 }
 
-// reviewWaits releases the waiting executions of a job with a key prefix whose jobs have ended.
+// reviewWaits examines a job's waiting executions under a key prefix, and releases those whose
+// wait_for is now satisfied.
 func (c *transaction) reviewWaits(uid uint64, prefix string) {
-	for _, id := range allIDs(c.t, prefix) {
+	ids := allIDs(c.t, prefix)
+	if c.raisedTo(versionGate) {
+		slices.Sort(ids) // by age, not by date
+	}
+	for _, id := range ids {
 		x := c.execution(id)
-		if x == nil || !awaits(x.ExecutionRecord) {
+		if x == nil || !awaitsJobs(x.ExecutionRecord) {
 			continue // the release of an earlier one ended it
 		}
 		j := c.job(uid)
-		if names := c.missing(j, x); len(names) > 0 {
+		switch names := c.unmetWaits(j, x); {
+		case c.raisedTo(versionGate) && (j.Deleted || j.Over || x.Backfill != 0 && x.Backfill == c.stopping): // it is about to be ended
+		case len(names) == 0:
+			c.endWait(j, x)
+		case !slices.Equal(names, x.WaitsFor):
 			x.WaitsFor = names
 			c.save(x)
-			continue
 		}
-		x.WaitsFor = nil
-		c.markReleased(x)
+	}
+}
+
+// endWait passes an execution that waited for other jobs on to the next condition.
+func (c *transaction) endWait(j *job, x *execution) {
+	x.WaitsFor = nil
+	c.markReleased(x)
+	if !c.holdRun(j, x) {
 		c.enter(j, x, nil)
 	}
 }
@@ -190,7 +271,7 @@ func (c *transaction) markReleased(x *execution) {
 	c.emitExecution(x, &orrerypb.Event{Kind: EventReleased, DueNs: x.DueNs, Date: x.Date})
 }
 
-// awaits reports whether an execution is open and waits for other jobs.
-func awaits(x *orrerypb.ExecutionRecord) bool {
+// awaitsJobs reports whether an execution is open and waits for other jobs.
+func awaitsJobs(x *orrerypb.ExecutionRecord) bool {
 	return len(x.WaitsFor) > 0 && x.Outcome == uint32(orrery.OutcomeNone)
 }

@@ -89,7 +89,7 @@ func (s *State) Watches() (all []Watched) {
 	s.kv.view(func(t *tx) {
 		t.scan(watchSpace, "", func(key, _ string) bool {
 			j, i := loadJob(t, parseNumber(key[len(watchSpace):][:16])), lastNumber(key)
-			def := s.scheduled(t, j.Uid, j.Version)
+			def := s.withSchedule(t, j.Uid, j.Version)
 			written := instant(def.Record.UpdatedNs) + number(j.Version)
 			for _, name := range def.Job.Triggers[i].SecretNames() {
 				written += instant(loadSecret(t, name).GetSetNs())
@@ -107,8 +107,8 @@ func (s *State) Watches() (all []Watched) {
 	return all
 }
 
-// Pending reports what a new leader must read besides attempts: whether executions wait for resources,
-// and whether there are watches.
+// Pending reports what a new leader must read besides attempts: whether executions are in line for
+// resources (see [State.Lined]), and whether there are watches.
 func (s *State) Pending() (lined, watches bool) {
-	return s.kv.count(linedSpace) > 0, s.kv.count(watchSpace) > 0
+	return s.kv.count(inLineSpace) > 0, s.kv.count(watchSpace) > 0
 }

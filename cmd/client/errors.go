@@ -71,6 +71,9 @@ type problem struct {
 // maxErrorBody limits the length of an error response: enough for a hundred errors in long schedules.
 const maxErrorBody = 1 << 20
 
+// noRoutePhrase is how net/http answers a path that it does not know.
+const noRoutePhrase = "404 page not found"
+
 // errorOf converts an error response.
 func errorOf(response *http.Response) *Error {
 	text, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBody))
@@ -81,7 +84,7 @@ func errorOf(response *http.Response) *Error {
 		Code: cmp.Or(codes[response.StatusCode], Invalid), Message: cmp.Or(p.Detail, p.Reason, strings.TrimSpace(string(text)), response.Status),
 		Status: response.StatusCode, Mistakes: p.Errors, retryAfter: time.Duration(seconds) * time.Second,
 	}
-	if e.Message == "404 page not found" { // net/http's own text
+	if e.Message == noRoutePhrase {
 		e.Code, e.Message = Invalid, response.Request.URL.Path+" is unknown to this member: does it run the same release?"
 	}
 	if e.Status == http.StatusBadGateway && response.Request.Method != http.MethodGet {

@@ -185,8 +185,10 @@ type Execution struct {
 	Blocker         string            `json:"blocker,omitzero"` // execution that blocked this one
 	Attempts        []Attempt         `json:"attempts,omitzero"`
 	Warnings        []string          `json:"warnings,omitzero"`
-	JobVersion      uint64            `json:"job_version,omitzero"` // version of the job when the execution was created
-	WaitsFor        string            `json:"waits_for,omitzero"`   // why the execution is waiting
+	JobVersion      uint64            `json:"job_version,omitzero"` // version of the job that it runs; it follows edits until it has members
+	Wait            string            `json:"wait,omitzero"`        // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping)
+	Awaits          []string          `json:"awaits,omitzero"`      // with the wait wait_for: the jobs that have not ended as required on its date
+	WaitsFor        string            `json:"waits_for,omitzero"`   // the wait in words
 	RetryAt         time.Time         `json:"retry_at,omitzero"`    // time of the next attempt, in state backoff
 	Children        []Child           `json:"children,omitzero"`    // executions that this one triggered; only when a single execution is requested
 	Values          []Value           `json:"values,omitzero"`      // its parameters; only when a single execution is requested
@@ -197,7 +199,7 @@ type Execution struct {
 	RepairedBy      string            `json:"repaired_by,omitzero"`
 	Marked          bool              `json:"marked,omitzero"` // it was marked as done, and did not run
 	By              string            `json:"by,omitzero"`     // name of the API token that booked, retried or marked it
-	Pause           string            `json:"pause,omitzero"`  // pause that skipped it, or that its failure began
+	Pause           string            `json:"pause,omitzero"`  // pause that holds or skipped it, or that its failure began
 }
 
 // Parent is an execution that triggered this one.

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/plugin/pluginpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin/pluginpb"
 )
 
 func main() {

@@ -13,7 +13,7 @@ import (
 	"cloud.google.com/go/pubsub/v2/pstest"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 )
 
 // TestMain lets the test's program be the plugin.

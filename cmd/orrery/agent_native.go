@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 )
 
 // signalContext returns a context that ends with SIGINT or SIGTERM. A second signal kills the process.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 )
 
 // The agent reads secrets from the environment, but its child processes do not inherit them.

@@ -16,11 +16,11 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 )
 
-// followAudit prints the latest entries, oldest first, and then new ones until it is interrupted. It outlasts an
-// unavailable cluster.
+// followAudit prints the latest entries, oldest first, and then new ones until it is interrupted. It continues
+// while the cluster is unavailable.
 func followAudit(cmd *cobra.Command, c *client.Client, query client.AuditQuery, since time.Duration, s outputFlags) error {
 	switch {
 	case s.format != "table" && s.format != "json":
@@ -60,8 +60,8 @@ func followAudit(cmd *cobra.Command, c *client.Client, query client.AuditQuery, 
 	}
 }
 
-// auditAfter returns the entries after an id. The API pages by time, which only roughly follows the ids, so it asks
-// for more until half of them are old.
+// auditAfter returns the entries after an id. The API pages by time, which only roughly follows the ids, so
+// auditAfter asks for more entries until half of them are old.
 func auditAfter(ctx context.Context, c *client.Client, query client.AuditQuery, id uint64) ([]api.AuditRow, error) {
 	for query.Limit = 20; ; query.Limit *= 10 {
 		rows, err := c.Audit(ctx, query)

@@ -5,9 +5,9 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
-	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
 )
 
 // commands returns all commands.

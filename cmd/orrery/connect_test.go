@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // Env files may leave quotes and Windows line endings in a value.
@@ -23,10 +25,9 @@ func TestVariablesAreUnquoted(t *testing.T) {
 
 // The first failure is reported immediately, and the final error has a hint.
 func TestWithoutAnAgent(t *testing.T) {
-	gone := httptest.NewServer(nil)
-	gone.Close()
-	_, stderr, code := run(t, "", "job", "list", "--addr", gone.URL, "--patience", "300ms")
-	nobody := "no agent answers at " + gone.URL + ": connection refused"
+	gone := "http://" + networktest.Address(t)
+	_, stderr, code := run(t, "", "job", "list", "--addr", gone, "--patience", "300ms")
+	nobody := "no agent answers at " + gone + ": connection refused"
 	want := "retrying for up to 300ms: " + nobody + "\norrery: " + nobody + ": start one, or set --addr\n"
 	if code != exitUnavailable || stderr != want {
 		t.Errorf("exit code %d, %q, want %q", code, stderr, want)

@@ -12,8 +12,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 // definitions holds the jobs and other definitions read from files, with their positions.
@@ -195,25 +196,28 @@ func validate(all definitions, cfg orrery.ClusterConfig) ([]orrery.Job, error) {
 	return jobs, nil
 }
 
-// withPositions adds file positions to a validation error from the agent.
+// withPositions adds file positions to a validation error from the agent, which has a line for each mistake.
 func (all definitions) withPositions(err error) error {
-	text, is := strings.CutPrefix(fmt.Sprint(err), validationPrefix)
-	if !is {
+	text, failed := strings.CutPrefix(fmt.Sprint(err), validationPhrase)
+	if !failed {
 		return err
 	}
-	defined := map[string]*definition.Definition{}
+	defined := map[[2]string]*definition.Definition{}
 	for _, d := range all.each() {
-		defined[label(d)] = d
+		defined[[2]string{d.Kind(), d.Name()}] = d
+	}
+	positions := map[string]string{} // by line
+	for _, m := range client.Mistakes(err) {
+		if d := defined[[2]string{cmp.Or(m.Kind, api.KindJob), m.Job}]; d != nil {
+			positions[label(d)+": "+m.Message] = d.Locate(errors.New(m.Message)) + ": "
+		}
 	}
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		label, problem, _ := strings.Cut(line, `": `)
-		if d := defined[label+`"`]; d != nil {
-			lines[i] = d.Locate(errors.New(problem)) + ": " + lines[i]
-		}
+		lines[i] = positions[line] + line
 	}
 	return orrery.Errorf(orrery.CodeOf(err), "%s", strings.Join(lines, "\n"))
 }
 
-// validationPrefix starts an agent's error about several definitions. Each line after it begins with a [label].
-const validationPrefix = "Job validation failed: "
+// validationPhrase is how Dkron, and so every release, begins the error for invalid definitions.
+const validationPhrase = "Job validation failed: "

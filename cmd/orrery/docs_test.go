@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage/usagetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
-	"github.com/orrery-scheduler/orrery/cmd/internal/usage/usagetest"
 )
 
 // Every orrery command in the docs must exist, with its flags.

@@ -14,16 +14,15 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 )
 
 func executionCommand() *cobra.Command {
-	return group("execution", "Inspect, cancel and repair executions",
+	return group("execution", "Inspect, cancel, release and repair executions",
 		executionListCommand(), executionGetCommand(), executionWhyCommand(), executionLogsCommand(), executionCancelCommand(), executionWaitCommand(),
-		executionRetryCommand(), executionDoneCommand())
+		executionReleaseCommand(), executionRetryCommand(), executionDoneCommand())
 }
 
 func executionListCommand() *cobra.Command {
@@ -341,7 +340,7 @@ func explainWaitError(cmd *cobra.Command, c *client.Client, job, id string, err 
 
 // followAttempt calls each for the output of an attempt, from a position until its end. It prints a
 // warning if the output is incomplete.
-func followAttempt(cmd *cobra.Command, c *client.Client, job, id string, attempt int, after string, each func(httpapi.OutputEvent) error) error {
+func followAttempt(cmd *cobra.Command, c *client.Client, job, id string, attempt int, after string, each func(api.OutputEvent) error) error {
 	end, err := c.Follow(cmd.Context(), job, id, attempt, after, each)
 	switch {
 	case err != nil:

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
@@ -26,7 +26,7 @@ func newGuarded(t *testing.T, roles ...string) guarded {
 	}
 	var tokens []string
 	for _, role := range append(roles, "admin") {
-		tokens = append(tokens, httpapi.TokenLine(role, role, role))
+		tokens = append(tokens, auth.TokenLine(role, role, role))
 	}
 	cluster, err := live.New(live.Options{Programs: programs, Servers: 1, Direct: true, Settings: map[string]any{"api-token": tokens}})
 	if err != nil {

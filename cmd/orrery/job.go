@@ -19,8 +19,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
 func jobCommand() *cobra.Command {
@@ -104,18 +104,23 @@ func jobGetCommand() *cobra.Command {
 func jobDeleteCommand() *cobra.Command {
 	return deleteCommand(&cobra.Command{
 		Short: "Delete jobs and their versions",
-		Long: "Delete jobs. Running executions finish; queued ones are cancelled. The versions are deleted too, so\n" +
-			"`job restore` cannot bring a job back. Use `job export` first to keep the definition, or `job disable`\n" +
-			"to keep the job.",
+		Long: "Delete jobs. Running executions finish; waiting ones and bookings are cancelled. The versions are\n" +
+			"deleted too, so `job restore` cannot bring a job back. Use `job export` first to keep the definition,\n" +
+			"or `job disable` to keep the job.",
 		ValidArgsFunction: completeNames(jobNames),
-	}, (*client.Client).DeleteJob)
+	}, (*client.Client).DeleteJob, printCancelled)
 }
 
-// deleteCommand makes cmd call remove for each of its arguments, after asking for confirmation.
-func deleteCommand[T any](cmd *cobra.Command, remove func(*client.Client, context.Context, string) (T, error)) *cobra.Command {
+// deleteCommand makes cmd call remove for each of its arguments, after the warnings about each and a confirmation.
+func deleteCommand[T any](cmd *cobra.Command, remove func(*client.Client, context.Context, string) (T, error), warn ...func(*cobra.Command, *client.Client, string)) *cobra.Command {
 	var yes bool
 	cmd.Use, cmd.Args = "delete NAME…", checkArgs(cobra.MinimumNArgs(1))
 	withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		for _, warn := range warn {
+			for _, name := range names {
+				warn(cmd, c, name)
+			}
+		}
 		if err := confirm(cmd, yes, "Delete "+strings.Join(names, ", ")+" with all versions?"); err != nil {
 			return err
 		}
@@ -155,8 +160,8 @@ func jobEnableCommand() *cobra.Command {
 	return eachJobCommand(&cobra.Command{
 		Use:   "enable NAME…",
 		Short: "Enable jobs",
-		Long: "Enable jobs, so that they are scheduled again. Enabled jobs are left unchanged. NAME can be a quoted\n" +
-			"pattern, such as 'web-*'.",
+		Long: "Enable jobs, so that they are scheduled again. This also ends the pause of `job disable --until`.\n" +
+			"NAME can be a quoted pattern, such as 'web-*'.",
 	}, func(cmd *cobra.Command, c *client.Client, name string) error {
 		if _, err := c.SetEnabled(cmd.Context(), name, true); err != nil {
 			return err

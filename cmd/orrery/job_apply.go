@@ -17,8 +17,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
 func fileFlag(cmd *cobra.Command, files *[]string) {
@@ -102,7 +102,7 @@ func applyJobs(cmd *cobra.Command, c *client.Client, s outputFlags, wanted api.D
 }
 
 // confirmPlan shows the cautions of a declaration and the jobs that it would delete, and asks for confirmation. It only
-// plans if there can be any.
+// requests a plan if there can be cautions or deletions.
 func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, yes bool) error {
 	if !wanted.Prune && !wanted.PruneScope && !slices.ContainsFunc(wanted.Jobs, func(j api.Job) bool { return j.MayNeedCaution() }) {
 		return nil
@@ -115,7 +115,11 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, y
 	question := ""
 	for _, change := range plan.Changes {
 		if change.Action == api.ActionDelete {
-			deleted = append(deleted, printer.Plain(change.Name))
+			name := printer.Plain(change.Name)
+			if work := api.DescribeWaiting(change.Waiting, change.Bookings); work != "" {
+				name += " (with " + work + ")"
+			}
+			deleted = append(deleted, name)
 		}
 		for _, caution := range change.Cautions {
 			fmt.Fprintf(cmd.ErrOrStderr(), "about to change job %s: %s\n", printer.Plain(change.Name), printer.Plain(caution))

@@ -6,13 +6,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
 func jobBackfillCommand() *cobra.Command {
@@ -25,20 +28,23 @@ func jobBackfillCommand() *cobra.Command {
 		Short: "Run jobs for past dates",
 		Long: "Run jobs for each of their due times from one date to another, oldest first. Regular runs go first, and\n" +
 			"jobs with `needs` follow as usual. NAME can be a quoted pattern. Without --from and --to, show the\n" +
-			"progress of each job's latest backfill.",
+			"progress of each job's latest backfill, with the jobs that follow and the dates that did not succeed.",
 		Example: "  orrery job backfill ledger --from 2027-03-01 --to 2027-03-14 --wait\n" +
 			"  orrery job backfill 'import-*' report --from 2027-03-01 --to 2027-03-14 --dry-run\n" +
+			"  orrery job backfill ledger --failed --wait\n" +
 			"  orrery job backfill ledger --cancel",
 		Args:              checkArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, patterns []string) (err error) {
-		start := b.From != "" || b.To != "" || b.LatestFirst || dryRun || len(values) > 0 || cmd.Flags().Changed("parallel")
+		start := b.From != "" || b.To != "" || b.Failed || b.StopOnFailure || b.LatestFirst || dryRun || len(values) > 0 || cmd.Flags().Changed("parallel")
 		switch {
 		case cancel && (start || wait):
 			return usagef("--cancel can only be combined with --running")
 		case running && !cancel:
 			return usagef("--running needs --cancel")
-		case start && (b.From == "" || b.To == ""):
+		case b.Failed && b.From+b.To != "":
+			return usagef("--failed cannot be combined with --from or --to")
+		case start && !b.Failed && (b.From == "" || b.To == ""):
 			return usagef("--from and --to are both required: expected dates such as 2027-03-01")
 		case dryRun && wait:
 			return usagef("--dry-run cannot be combined with --wait")
@@ -66,7 +72,8 @@ func jobBackfillCommand() *cobra.Command {
 			return all, err
 		}, backfillTable)
 		if sum := sumBackfills(all); err == nil && wait && sum.Succeeded < sum.Total {
-			return exitError{exitFailed, fmt.Errorf("%d of %s did not succeed: see orrery execution list --cause backfill --skipped", sum.Total-sum.Succeeded, printer.Plural(sum.Total, "run"))}
+			return exitError{exitFailed, fmt.Errorf("%d of %s did not succeed: to repeat their dates, run orrery job backfill %s --failed",
+				sum.Total-sum.Succeeded, printer.Plural(sum.Total, "run"), strings.Join(b.Jobs, " "))}
 		}
 		return err
 	})
@@ -77,8 +84,10 @@ func jobBackfillCommand() *cobra.Command {
 	f.StringVar(&b.To, "to", "", "last date, included")
 	f.IntVar(&b.Parallel, "parallel", 1, "runs of each job at a time; more than 1 needs overlap: allow")
 	f.BoolVar(&b.LatestFirst, "latest-first", false, "begin with the last date")
+	f.BoolVar(&b.Failed, "failed", false, "run the dates again that did not succeed in the latest backfill, with its values unless -p is given")
+	f.BoolVar(&b.StopOnFailure, "stop-on-failure", false, "cancel the runs that have not started as soon as one fails")
 	f.BoolVar(&dryRun, "dry-run", false, "count the runs, and start nothing")
-	f.BoolVar(&wait, "wait", false, "show the progress until all runs have ended, and exit with 1 unless all succeeded")
+	f.BoolVar(&wait, "wait", false, "show the progress until all runs and the jobs after them have ended, and exit with 1 unless all succeeded")
 	f.BoolVar(&cancel, "cancel", false, "cancel the runs that have not started, of all jobs in the same backfill")
 	f.BoolVar(&running, "running", false, "with --cancel: also cancel the runs in progress")
 	return cmd
@@ -96,8 +105,25 @@ func eachBackfill(jobs []string, ask func(job string) (api.BackfillJob, error)) 
 	return all, nil
 }
 
+// backfillsOf returns the latest backfills of some jobs, and the shares of the other jobs in them.
 func backfillsOf(ctx context.Context, c *client.Client, jobs []string) ([]api.BackfillJob, error) {
-	return eachBackfill(jobs, func(job string) (api.BackfillJob, error) { return c.BackfillOf(ctx, job) })
+	all, err := eachBackfill(jobs, func(job string) (api.BackfillJob, error) { return c.BackfillOf(ctx, job) })
+	seen := slices.Clone(jobs)
+	for _, named := range all {
+		for _, job := range named.Jobs {
+			if slices.Contains(seen, job) {
+				continue
+			}
+			other, err := c.BackfillOf(ctx, job)
+			if err != nil && orrery.CodeOf(err) != orrery.NotFound { // it may have been deleted
+				return nil, fmt.Errorf("%s: %w", job, err)
+			}
+			if seen = append(seen, job); other.ID == named.ID && other.Total > 0 {
+				all = append(all, other)
+			}
+		}
+	}
+	return all, err
 }
 
 // backfillLogInterval is how often progress is printed to a log: often enough that CI does not take it for a hang.
@@ -110,7 +136,7 @@ func awaitBackfills(cmd *cobra.Command, c *client.Client, jobs []string) ([]api.
 	for ctx.Err() == nil {
 		all, err := backfillsOf(ctx, c, jobs)
 		sum := sumBackfills(all)
-		if ctx.Err() == nil && sum.Waiting+sum.Running == 0 {
+		if ctx.Err() == nil && sum.Waiting+sum.Running == 0 && !sum.Open {
 			return all, err
 		}
 		progress.Printf("%d of %d ended, %d failed, %d running", sum.Total-sum.Waiting-sum.Running, sum.Total, sum.Failed, sum.Running)
@@ -122,15 +148,15 @@ func awaitBackfills(cmd *cobra.Command, c *client.Client, jobs []string) ([]api.
 func sumBackfills(all []api.BackfillJob) (sum api.BackfillJob) {
 	for _, b := range all {
 		sum.Total, sum.Waiting, sum.Running = sum.Total+b.Total, sum.Waiting+b.Waiting, sum.Running+b.Running
-		sum.Succeeded, sum.Failed = sum.Succeeded+b.Succeeded, sum.Failed+b.Failed
+		sum.Succeeded, sum.Failed, sum.Open = sum.Succeeded+b.Succeeded, sum.Failed+b.Failed, sum.Open || b.Open
 	}
 	return sum
 }
 
 func backfillTable(all []api.BackfillJob) printer.Table {
-	t := printer.Table{Columns: []string{"JOB", "RUNS", "FROM", "TO", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING", "SUCCEEDED", "FAILED", "CANCELLED"}, Optional: []string{"FIRST DUE", "LAST DUE"}}
+	t := printer.Table{Columns: []string{"JOB", "RUNS", "FROM", "TO", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING", "SUCCEEDED", "FAILED", "CANCELLED", "DATES TO REPEAT"}, Optional: []string{"FIRST DUE", "LAST DUE"}}
 	for _, b := range all {
-		t.Add(b.Job, b.Total, orDash(b.From), orDash(b.To), b.First, b.Last, orDash(b.Waiting), orDash(b.Running), orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled))
+		t.Add(b.Job, b.Total, orDash(b.From), orDash(b.To), b.First, b.Last, orDash(b.Waiting), orDash(b.Running), orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled), usersCell(b.FailedDates, len(b.FailedDates)))
 	}
 	return t.WithoutEmpty(t.Columns[4:]...)
 }

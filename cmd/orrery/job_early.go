@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 )
 
 func jobRerunEarlyCommand() *cobra.Command {

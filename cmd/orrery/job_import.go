@@ -19,8 +19,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition/crontab"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 )
 
 func jobImportCommand() *cobra.Command {

@@ -15,9 +15,10 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 func importDkronCommand() *cobra.Command {
@@ -72,6 +73,9 @@ func readDkron(text []byte, zone string) (*imported, error) {
 	return found, nil
 }
 
+// failedPhrase begins the line of a rejected job in the answer to a restore, whose format is Dkron's.
+const failedPhrase = "fail "
+
 // restoreEach creates jobs one by one, with their counters. A rejected job does not affect the others, and a job is
 // accepted even if no member offers its executor yet.
 func restoreEach(cmd *cobra.Command, c *client.Client, jobs []api.Job) error {
@@ -79,7 +83,7 @@ func restoreEach(cmd *cobra.Command, c *client.Client, jobs []api.Job) error {
 	failed := 0
 	for _, line := range lines {
 		fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(line))
-		if strings.HasPrefix(line, "fail ") {
+		if strings.HasPrefix(line, failedPhrase) {
 			failed++
 		}
 	}
@@ -180,7 +184,7 @@ func (n remarks) compare(job orrery.Job) (differs bool) {
 // inBackground matches the operator that starts a process in the background.
 var inBackground = regexp.MustCompile(`[^&>|<]&([^&>\d]|$)`)
 
-// sameArguments reports whether a command without a shell splits into the same arguments as theirs.
+// sameArguments reports whether a command without a shell splits into the same arguments here as in Dkron.
 func sameArguments(command, theirs string) bool {
 	if _, inShell := orrery.NeedsShell(command); inShell {
 		return false
@@ -247,7 +251,7 @@ func (n remarks) convertFields(job *api.Job) {
 			job.Schedule = strings.Join(fields, " ")
 		}
 	}
-	if _, err := orrery.ParseSchedule(orrery.ScheduleSpec{Text: job.Schedule, Compat: orrery.CompatDkron}); err != nil && strings.Contains(err.Error(), "never due") {
+	if schedule.IsNeverDue(orrery.ScheduleSpec{Text: job.Schedule, Compat: orrery.CompatDkron}) {
 		job.Schedule = "@manually"
 		n.add(neverDue, job.Name)
 	}

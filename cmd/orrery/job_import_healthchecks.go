@@ -13,9 +13,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition/crontab"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 func importHealthchecksCommand() *cobra.Command {
@@ -100,7 +100,7 @@ func convertChecks(checks []healthcheck) *imported {
 	return found
 }
 
-// job converts a check. Its one grace time limits both the wait for a start and the run.
+// job converts a check. The check's single grace time limits both the wait for a start and the run.
 func (c healthcheck) job() api.Job {
 	grace, period := time.Duration(c.Grace)*time.Second, time.Duration(c.Timeout)*time.Second
 	job := api.Job{

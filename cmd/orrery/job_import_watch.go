@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition/crontab"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
 )
 
 // watchedCrontab is a crontab that stays with cron.

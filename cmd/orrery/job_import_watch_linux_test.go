@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 const examplePing = "https://orrery.example.com/ping/KEY"
@@ -65,9 +66,13 @@ chmod +x /usr/sbin/sendmail
 exec /run/cron -f`
 
 // Cron runs a crontab and its watched copy side by side, and must mail the same output for both.
-func TestCronReportsItsRuns(t *testing.T) {
-	if _, err := os.Stat("/usr/sbin/cron"); err != nil || exec.Command("unshare", "--mount", "--pid", "--fork", "true").Run() != nil {
-		t.Skip("needs Debian's cron, and root to give it a mount namespace")
+func TestCronReportsItsRuns_long(t *testing.T) {
+	longtest.Only(t)
+	if _, err := os.Stat("/usr/sbin/cron"); err != nil {
+		longtest.Missing(t, "cron", err)
+	}
+	if err := exec.Command("unshare", "--mount", "--pid", "--fork", "true").Run(); err != nil {
+		longtest.Missing(t, "namespaces", err)
 	}
 	g := newGuarded(t, "ping")
 	crontab := func(copy string) string {
@@ -129,7 +134,7 @@ func (g guarded) ping(path, output string) {
 	response.Body.Close()
 }
 
-func TestImportedChecksAcceptTheirPings(t *testing.T) {
+func TestImportedChecksAcceptTheirPings_long(t *testing.T) {
 	g := newGuarded(t, "ping")
 	g.pipe("", "job import healthchecks testdata/checks.json --apply", exitFailed, "1 skipped")
 	for path, job := range map[string]string{"5b1e7c52-9d1a-4a53-8f0e-2c7a41d0e6b9": "db-dump", "ping/sync": "sync"} {

@@ -14,10 +14,10 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 )
 
 // maxOccurrences limits a preview. It covers almost three hours of a job that is due every second.
@@ -157,7 +157,7 @@ func preview(cmd *cobra.Command, s outputFlags, spec orrery.ScheduleSpec, after 
 	}
 	printSchedule(cmd, parsed.Describe(), parsed)
 	return show(cmd, s, func(context.Context) ([]api.Occurrence, error) {
-		return httpapi.Occurrences(parsed, from, count), nil
+		return agenda.Occurrences(parsed, from, count), nil
 	}, dueTable(parsed.Zone(), spec.Only+spec.Except != "" || spec.ForDate != orrery.ForSame))
 }
 
@@ -263,6 +263,11 @@ func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, 
 		v := validJob{
 			Name: job.Name, ScheduleText: api.DescribeSchedule(job, cfg, now), Next: []time.Time{},
 			Warnings: slices.Concat(d.Warnings(), d.Job.Warnings(job, cfg, now), job.WaitWarnings(cfg, now, find)),
+		}
+		for _, other := range defined.others {
+			if name := other.Named.Resource; job.Uses[name] > 0 && job.Placement(cfg).Targets == orrery.TargetsAll {
+				v.Warnings = append(v.Warnings, api.SharedUseWarning(name))
+			}
 		}
 		if near := nearestExecutor(job.Executor); near != "" {
 			v.Warnings = append(v.Warnings, fmt.Sprintf("executor %q: did you mean %s?", job.Executor, near))

@@ -21,10 +21,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/login"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
 // loginTimeout is how long the command waits for the browser.
@@ -114,7 +114,7 @@ func (t *connection) adopt(ctx context.Context, out io.Writer, token string) err
 	return nil
 }
 
-// offeredHalf is what may be the other half of the token.
+// offeredHalf is a code that may be the other half of the token.
 type offeredHalf struct {
 	code   string
 	result chan error // has room for the answer

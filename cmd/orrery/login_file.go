@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 // savedLogin is what orrery login leaves for later commands. Each address has its own file, so a token is only sent

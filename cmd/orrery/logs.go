@@ -21,9 +21,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
 const (
@@ -482,7 +481,7 @@ func (l *lineMerger) of(name string) *lineWriter {
 }
 
 // write prints the lines that an event completes.
-func (w *lineWriter) write(o httpapi.OutputEvent) error {
+func (w *lineWriter) write(o api.OutputEvent) error {
 	text := o.Bytes()
 	for len(text) > 0 {
 		if len(w.partial[o.Stream]) == 0 {

@@ -20,7 +20,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
 // fakeCluster is a fake cluster. Each attempt writes a line with its number.
@@ -59,7 +58,7 @@ func newFakeCluster(t *testing.T) *fakeCluster {
 		if !q.URL.Query().Has("follow") {
 			return // nothing was written before
 		}
-		text, _ := json.Marshal(httpapi.OutputEvent{Stream: "stdout", Data: q.PathValue("id") + "." + q.FormValue("attempt") + "\n"})
+		text, _ := json.Marshal(api.OutputEvent{Stream: "stdout", Data: q.PathValue("id") + "." + q.FormValue("attempt") + "\n"})
 		fmt.Fprintf(w, "event: output\ndata: %s\n\n", text)
 		_ = http.NewResponseController(w).Flush()
 		select {
@@ -254,7 +253,7 @@ func TestLinesStayWhole(t *testing.T) {
 	var got strings.Builder
 	l := &lineMerger{to: &got}
 	a, b := l.of("a"), l.of("longer")
-	say := func(w *lineWriter, stream, text string) { _ = w.write(httpapi.OutputEvent{Stream: stream, Data: text}) }
+	say := func(w *lineWriter, stream, text string) { _ = w.write(api.OutputEvent{Stream: stream, Data: text}) }
 	say(a, "stdout", "one\ntw")
 	say(a, "stderr", "oops")
 	say(b, "stdout", "other\r\n\n")

@@ -232,7 +232,7 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 		{Version: 6, Written: noon.Add(-time.Hour), Job: api.Job{Name: "backup", Schedule: "@daily", Executor: "shell"}},
 	})
 	answer("GET /v1/executions/12/why", api.Why{
-		Execution: "12", JobName: "backup", State: "failed", Text: "Attempt 1 of 1 failed on one with exit code 127.", Rule: "retries: 0", Unsaid: true, Place: "No other member matches the job.", Output: "sh: rsink: not found",
+		Execution: "12", JobName: "backup", State: "failed", Text: "Attempt 1 of 1 failed on one with exit code 127.", Rule: "retries: 0", RuleIsDefault: true, Place: "No other member matches the job.", Output: "sh: rsink: not found",
 	})
 	answer("GET /v1/executions/{id}/why", api.Why{
 		Execution: "13", JobName: "report", State: "queued", Text: "It is waiting for a member: no member has role=web; one has role=db.",
@@ -380,17 +380,19 @@ func plans(applied bool) http.HandlerFunc {
 		_ = json.NewDecoder(r.Body).Decode(&d)
 		p := api.Plan{Applied: applied}
 		var problems []string
+		var mistakes []api.Mistake
 		for _, j := range d.Jobs {
 			if j.Name != "all-wrong" {
 				continue
 			}
 			for _, err := range j.Problems(orrery.ClusterConfig{}) {
 				problems = append(problems, fmt.Sprintf("job %q: %v", j.Name, err))
+				mistakes = append(mistakes, api.Mistake{Job: j.Name, Message: err.Error()})
 			}
 		}
 		if problems != nil {
 			w.WriteHeader(http.StatusBadRequest)
-			_ = json.NewEncoder(w).Encode(api.Problem{Detail: "Job validation failed: " + strings.Join(problems, "\n")})
+			_ = json.NewEncoder(w).Encode(api.Problem{Detail: "Job validation failed: " + strings.Join(problems, "\n"), Errors: mistakes})
 			return
 		}
 		for _, j := range d.Jobs {
@@ -479,7 +481,7 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 }
 
 // Only a build with the tag manual, as for packages, writes manual pages.
-func TestManualPages(t *testing.T) {
+func TestManualPages_long(t *testing.T) {
 	longtest.Only(t) // that program has to be built
 	dir := t.TempDir()
 	write := exec.Command("go", "run", "-tags", "manual", ".", "doc", "--man", dir)

@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 // The tools for assistants are commands of this program, so they are served by a client and not by the members. A
@@ -61,7 +61,7 @@ func (openWriter) Close() error { return nil }
 // assistant serves the tools.
 type assistant struct {
 	to      connection
-	running chan struct{} // a slot for each tool call in progress
+	running chan struct{} // a semaphore for the tool calls in progress
 }
 
 // maxToolCalls bounds the memory in use, since a call may hold the list of all jobs. Further calls wait.

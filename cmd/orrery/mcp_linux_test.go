@@ -65,7 +65,7 @@ executor_config: {command: "echo ledger is locked >&2; exit 3", shell: "true", e
 ---
 {name: chatty, schedule: "@manually", command: "seq 100000"}`
 
-func TestAnAssistantReadsButChangesNothing(t *testing.T) {
+func TestAnAssistantReadsButChangesNothing_long(t *testing.T) {
 	g := newGuarded(t)
 	g.apply(shop)
 	g.pipe("", "job run invoices --wait", exitFailed)
@@ -130,7 +130,7 @@ func listenForAssistants(t *testing.T, cluster string) *url.URL {
 	return u
 }
 
-func TestAssistantsConnectThroughAProxy(t *testing.T) {
+func TestAssistantsConnectThroughAProxy_long(t *testing.T) {
 	g := newGuarded(t, "read")
 	g.apply(shop)
 	target := listenForAssistants(t, g.url)

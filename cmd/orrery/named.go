@@ -13,9 +13,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition/holidays"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/holidays"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
 // namedKind is a kind of definition beside jobs: calendars, pauses, resources or scopes. All kinds have the same commands.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 )
 
 // outputFlags holds the output flags: a table for people, JSON or YAML for programs.
@@ -67,7 +67,8 @@ func show[T any](cmd *cobra.Command, s outputFlags, fetch func(context.Context) 
 	}
 }
 
-// listCommand returns a command without arguments that shows the result of fetch. changes is as in [shape.flags].
+// listCommand returns a command without arguments that shows the result of fetch. changes is as in
+// [outputFlags.addFlags].
 func listCommand[T any](use, short string, changes bool, fetch func(*client.Client, context.Context) (T, error), tabulate func(T) printer.Table) *cobra.Command {
 	var s outputFlags
 	cmd := withClient(&cobra.Command{Use: use, Short: short, Args: checkArgs(cobra.NoArgs)}, func(cmd *cobra.Command, c *client.Client, _ []string) error {

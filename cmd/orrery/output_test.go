@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
 // A truncated time or reason is useless, so optional columns are dropped first.

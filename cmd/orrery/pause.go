@@ -14,8 +14,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
 func pauseCommand() *cobra.Command {
@@ -111,13 +111,16 @@ func pauseSetCommand() *cobra.Command {
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		p.Pause = names[0]
 		if p.Schedule == "" && p.From.IsZero() {
-			p.From.Time = time.Now().UTC().Truncate(time.Second)
+			beginNow(cmd.Context(), c, &p)
+		}
+		if cmd.Flags().Changed("jobs") && len(p.Jobs) == 0 && p.Members == nil {
+			printWarnings(cmd.ErrOrStderr(), api.KindPause, p.Pause, []string{"--jobs is empty, so the pause covers all jobs"})
 		}
 		return putNamed(cmd, c, s, p, dryRun)
 	})
 	s.addFlags(cmd, false)
 	f := cmd.Flags()
-	f.TextVar(&p.From, "from", api.Time{}, "when it begins (default: now)")
+	f.TextVar(&p.From, "from", api.Time{}, "when it begins (default: now; a pause that is in force keeps its start)")
 	f.TextVar(&p.Until, "until", api.Time{}, "when it ends")
 	f.Var((*daysFlag)(&p.For), "for", "how long it lasts, such as 30m or 2d")
 	f.Lookup("for").DefValue = ""
@@ -131,6 +134,19 @@ func pauseSetCommand() *cobra.Command {
 	missedFlag(cmd, &p.Missed, "each job's misfire policy")
 	_ = cmd.RegisterFlagCompletionFunc("jobs", completeNames(jobNames))
 	return cmd
+}
+
+// beginNow makes a single pause begin now. One that is in force keeps its start, so that it goes on holding the due times
+// that it has held.
+func beginNow(ctx context.Context, c *client.Client, p *api.Named) {
+	now := time.Now().UTC().Truncate(time.Second)
+	p.From.Time = now
+	if former, err := c.Named(ctx, api.KindPause, p.Pause); err == nil && former.Window != nil && former.Window.Active {
+		if p.For > 0 && p.Until.IsZero() {
+			p.Until.Time, p.For = now.Add(time.Duration(p.For)), 0
+		}
+		p.From.Time = former.Window.From.UTC()
+	}
 }
 
 var missedChoices = []string{"skip", "once", "all"}

@@ -17,8 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 )
 
 // rehearseFlags has the flags of rehearse.
@@ -350,7 +350,7 @@ func densityTable(a *rehearse.Answer) printer.Table {
 	t := printer.Table{Columns: []string{"FROM", "DUE"}}
 	groups := a.Groups[:min(len(a.Groups), shownGroups)]
 	for _, g := range groups {
-		t.Columns = append(t.Columns, strings.ToUpper(strings.TrimPrefix(g.Name, "members with ")))
+		t.Columns = append(t.Columns, strings.ToUpper(cmp.Or(g.Tags, g.Name)))
 	}
 	step := int(stepOf(a.To.Sub(a.From)) / time.Minute)
 	if a.To.Sub(a.From) > maxAhead {

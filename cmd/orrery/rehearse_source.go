@@ -5,13 +5,13 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path"
 	"runtime"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,11 +20,12 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -42,7 +43,8 @@ type sourceFlags struct {
 	takes     []string
 
 	check, score bool
-	state        *store.State // the cluster's, for a day that has passed
+	state        *store.State     // the cluster's, for a day that has passed
+	stored       *rehearse.Stored // reads that state
 }
 
 // past reports whether a past day is to be compared with what really happened.
@@ -74,7 +76,7 @@ func (r *sourceFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err erro
 	case r.past():
 		err = r.readPast(&day, cmd)
 	case r.snapshot != "":
-		err = r.readSnapshot(&day)
+		err = r.readSnapshot(&day, cmd)
 	case len(r.files) > 0:
 		day.Config.Zone = r.timezone
 		day, err = withFiles(day, cmd, r.files)
@@ -132,7 +134,7 @@ func (r *sourceFlags) readCrontabs(day *rehearse.Rehearsal, cmd *cobra.Command) 
 	return nil
 }
 
-func (r *sourceFlags) readSnapshot(day *rehearse.Rehearsal) error {
+func (r *sourceFlags) readSnapshot(day *rehearse.Rehearsal, cmd *cobra.Command) error {
 	if r.members == "" && !r.past() {
 		return usagef("--snapshot needs --members, because a snapshot lists no members: save them with orrery member list -o yaml")
 	}
@@ -146,7 +148,8 @@ func (r *sourceFlags) readSnapshot(day *rehearse.Rehearsal) error {
 		return fmt.Errorf("%s: %w", r.snapshot, err)
 	}
 	defer state.Close()
-	return jobsOfState(day, state)
+	_, err = load(cmd.Context(), day, state)
+	return err
 }
 
 func (r *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) error {
@@ -166,13 +169,12 @@ func (r *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 	if err = errors.Join(err, from.Close()); err != nil {
 		return err
 	}
-	if r.past() {
-		r.state = state
-		settingsOfState(day, state)
-		return nil
+	if r.stored, err = load(cmd.Context(), day, state); err != nil || !r.past() {
+		state.Close()
+		return err
 	}
-	defer state.Close()
-	return jobsOfState(day, state)
+	r.state, day.Jobs = state, nil // actualRuns sets them, once the day is known
+	return nil
 }
 
 // readPast reads the cluster's state, and the jobs of --snapshot if given.
@@ -183,7 +185,7 @@ func (r *sourceFlags) readPast(day *rehearse.Rehearsal, cmd *cobra.Command) erro
 	if err := r.readCluster(day, cmd); err != nil || r.snapshot == "" {
 		return err
 	}
-	return r.readSnapshot(day)
+	return r.readSnapshot(day, cmd)
 }
 
 func (r *sourceFlags) pastFlag() string {
@@ -201,11 +203,7 @@ func (r *sourceFlags) actualRuns(day *rehearse.Rehearsal) (past []rehearse.Past,
 		return nil, err
 	}
 	if r.snapshot == "" {
-		day.Jobs, err = history.JobsAt(day.From, jobViews(r.state), func(name string) (*orrerypb.JobView, error) {
-			view := r.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: name, Former: true}}}).GetJobs()[0]
-			view.State.Succeeded, view.State.Failed = r.state.Spans(view.GetState())
-			return view, nil
-		})
+		day.Jobs, err = r.stored.JobsAt(day.From, history)
 	}
 	return history.Past, err
 }
@@ -240,42 +238,16 @@ func readState(from io.Reader) (*store.State, error) {
 	return state, nil
 }
 
-// jobViews returns the jobs of a state with their run times, in order of creation.
-func jobViews(state *store.State) []*orrerypb.JobView {
-	jobs := state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}).GetJobs()
-	slices.SortFunc(jobs, func(a, b *orrerypb.JobView) int { return cmp.Compare(a.GetState().GetUid(), b.GetState().GetUid()) })
-	for _, j := range jobs {
-		j.State.Succeeded, j.State.Failed = state.Spans(j.GetState())
+// load sets the settings and the jobs of the day to those of a state.
+func load(ctx context.Context, day *rehearse.Rehearsal, state *store.State) (*rehearse.Stored, error) {
+	stored, err := rehearse.Load(gateway.OfState(ctx, state))
+	if err != nil {
+		return nil, err
 	}
-	return jobs
-}
-
-// settingsOfState sets the settings, calendars, pauses and resources of the day to those of a state.
-func settingsOfState(day *rehearse.Rehearsal, state *store.State) {
-	day.Config, day.Pauses, day.Resources, day.Scopes = state.Config(), nil, nil, nil
-	resources := &orrerypb.ListNamedRequest{Kind: wire.KindResource}
-	for _, v := range state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListNamed{ListNamed: resources}}).GetNamed() {
-		day.Resources = append(day.Resources, wire.ToResource(v.GetRecord().GetNamed()))
-	}
-	scopes := &orrerypb.ListNamedRequest{Kind: wire.KindScope}
-	for _, v := range state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListNamed{ListNamed: scopes}}).GetNamed() {
-		day.SetScope(wire.ToScope(v.GetRecord().GetNamed()))
-	}
-	for _, plan := range state.Catalog().Pauses() {
-		day.Pauses = append(day.Pauses, plan.Pause)
-	}
-}
-
-// jobsOfState sets the settings and the jobs of the day to those of a state.
-func jobsOfState(day *rehearse.Rehearsal, state *store.State) error {
-	settingsOfState(day, state)
-	views := jobViews(state)
-	for _, j := range views {
-		if !j.GetState().GetOver() {
-			day.Jobs = append(day.Jobs, rehearse.JobOf(j))
-		}
-	}
-	return day.ReadBookings(views, func(r *orrerypb.Request) (*orrerypb.Response, error) { return state.Answer(r), nil })
+	stored.Day.Members = day.Members
+	*day = stored.Day
+	day.Jobs, err = stored.Jobs(time.Time{})
+	return stored, err
 }
 
 // maxMembersFile limits the size of a file of members, in bytes.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/store/storetest"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
 // valuesFlag collects name=value pairs. A name alone takes its value from the environment, which keeps secrets
@@ -82,6 +82,7 @@ func jobRunCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		printWaiters(cmd, c, names[0], id)
 		return showStarted(cmd, c, names[0], id, wait)
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 )
 
 // tuneRuntime prepares this process to be an agent or a supervisor.
@@ -16,14 +16,15 @@ func tuneRuntime() {
 	paceCollector()
 }
 
-// Go collects garbage whenever the heap has doubled. A busy process with a small state does that many times a second, and
-// marks the same state each time. It gets more room while that lasts; an idle one needs no more memory.
+// Go collects garbage whenever the heap has doubled. A busy process with a small state does that many times a second,
+// and marks the same state each time. So GOGC is increased while the process is busy; an idle process needs no more
+// memory.
 const (
-	// collectEvery is the time between two collections below which the room grows.
+	// collectEvery is the time between two collections below which GOGC is increased.
 	collectEvery = 2 * time.Second
 
-	// maxRoom is the most garbage that may gather, in bytes, unless the live heap is larger.
-	maxRoom = 64 << 20
+	// maxGarbage is the most garbage that may gather, in bytes, unless the live heap is larger.
+	maxGarbage = 64 << 20
 )
 
 // paceCollector adjusts the garbage collector after each of its cycles, unless GOGC is set.
@@ -43,8 +44,9 @@ func paceCollector() {
 	runtime.AddCleanup(new(*byte), collected, time.Time{})
 }
 
-// nextPercent returns the GOGC with which the next cycle takes collectEvery, if the last one took so long with percent.
+// nextPercent returns the GOGC with which the next cycle takes collectEvery, given how long the last cycle took with
+// the GOGC percent.
 func nextPercent(percent int, took time.Duration, live uint64) int {
 	wanted := float64(percent) * min(collectEvery.Seconds()/took.Seconds(), 2) // a single burst proves little
-	return int(max(100, min(wanted, 100*maxRoom/float64(live))))
+	return int(max(100, min(wanted, 100*maxGarbage/float64(live))))
 }

@@ -17,9 +17,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
-	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 const (
@@ -53,7 +53,7 @@ func hostile(t *testing.T) string {
 			return
 		}
 		w.Header().Set("Content-Type", "text/event-stream")
-		for kind, data := range map[string]any{"output": httpapi.OutputEvent{Stream: "stdout", Data: "wrong", Raw: []byte(bold + escape)}} {
+		for kind, data := range map[string]any{"output": api.OutputEvent{Stream: "stdout", Data: "wrong", Raw: []byte(bold + escape)}} {
 			text, _ := json.Marshal(data)
 			fmt.Fprintf(w, "event: %s\ndata: %s\n\n", kind, text)
 		}
@@ -69,7 +69,7 @@ func newTerminal(t *testing.T) (user, terminal *os.File) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
-		t.Skipf("there are no terminals here: %v", err)
+		longtest.Missing(t, "kernel", err)
 	}
 	t.Cleanup(func() { master.Close() })
 	unlock := 0
@@ -82,7 +82,7 @@ func newTerminal(t *testing.T) (user, terminal *os.File) {
 	}
 	terminal, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
-		t.Skipf("there are no terminals here: %v", err)
+		longtest.Missing(t, "kernel", err)
 	}
 	return master, terminal
 }
@@ -200,6 +200,8 @@ func TestAnExportWithoutSecretsWarns(t *testing.T) {
 func TestConfirmationOnATerminal(t *testing.T) {
 	agent := newFakeAgent(t)
 	const leave, del = "Make one, the leader, leave the cluster and stop? [y/N] ", "Delete tidy, report with all versions? [y/N] "
+	const tidy = "warning: job tidy: deleting it cancels 1 waiting run\n"
+	const both = tidy + "warning: job report: deleting it cancels 1 waiting run\n"
 	for _, test := range []struct {
 		command, typed string // "": stdin is not a terminal
 		code           int
@@ -209,10 +211,10 @@ func TestConfirmationOnATerminal(t *testing.T) {
 		{"leave", "y\n", exitOK, leave + "one is leaving\n"},
 		{"leave", "\n", exitFailed, leave + "orrery: aborted: nothing was changed\n"},
 		{"member leave --yes", "\n", exitOK, "one is leaving\n"},
-		{"job delete tidy report", "", exitOK, "deleted tidy\ndeleted report\n"},
-		{"job delete tidy report", "yes\n", exitOK, del + "deleted tidy\ndeleted report\n"},
-		{"job delete tidy report", "no\n", exitFailed, del + "orrery: aborted: nothing was changed\n"},
-		{"job delete tidy -y", "\n", exitOK, "deleted tidy\n"},
+		{"job delete tidy report", "", exitOK, both + "deleted tidy\ndeleted report\n"},
+		{"job delete tidy report", "yes\n", exitOK, both + del + "deleted tidy\ndeleted report\n"},
+		{"job delete tidy report", "no\n", exitFailed, both + del + "orrery: aborted: nothing was changed\n"},
+		{"job delete tidy -y", "\n", exitOK, tidy + "deleted tidy\n"},
 	} {
 		var stderr bytes.Buffer
 		args := append(strings.Fields(test.command), "--addr", agent.server.URL)

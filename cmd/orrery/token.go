@@ -17,9 +17,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
 
 func tokenCommand() *cobra.Command {
@@ -43,7 +43,7 @@ func tokenCreateCommand() *cobra.Command {
 			"  orrery token create root --scope admin --file /etc/orrery/tokens",
 		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		if request.Name, request.Hash = names[0], httpapi.HashOf(token); cmd.Flags().Changed("scope") {
+		if request.Name, request.Hash = names[0], auth.HashOf(token); cmd.Flags().Changed("scope") {
 			request.Scope = strings.Join(scopes, ",")
 		}
 		created, err := c.CreateToken(cmd.Context(), request)
@@ -56,7 +56,7 @@ func tokenCreateCommand() *cobra.Command {
 	})
 	inCluster := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if token = httpapi.NewToken(); stdin {
+		if token = auth.NewToken(); stdin {
 			data, err := readAll(cmd.InOrStdin(), "-", maxImportedToken)
 			if err != nil {
 				return err
@@ -90,13 +90,14 @@ const minImportedToken, maxImportedToken = 20, 1 << 10
 
 var tokenName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
-// printTokenLine prints a token of the configuration, and its line or appends that to a file.
+// printTokenLine prints a token for the configuration. It also prints the token's configuration
+// line, or appends that line to a file.
 func printTokenLine(cmd *cobra.Command, name, roles, token, file string) error {
 	if !tokenName.MatchString(name) {
 		return usagef("name %q: expected 1 to 64 letters, digits, '_', '-' and '.'; it appears in the audit log", name)
 	}
-	line := httpapi.TokenLine(name, roles, token)
-	if _, err := httpapi.ParseToken(line); err != nil {
+	line := auth.TokenLine(name, roles, token)
+	if _, err := auth.ParseToken(line); err != nil {
 		return usagef("--scope: %w; for a token of a team's scope, add --role", err)
 	}
 	if file != "" {

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
 // maxRunning is the maximum number of running executions to load, more than fit on a screen.
@@ -270,7 +270,7 @@ func (v *topView) summary(now time.Time) []styledLine {
 		all = append(all, styledLine{"update failed, showing old data: " + v.err.Error(), bad})
 	}
 	for _, problem := range v.Problems {
-		if !isListedBelow(problem) {
+		if !v.isListedBelow(problem) {
 			all = append(all, styledLine{"- " + problem, ""})
 		}
 	}
@@ -290,9 +290,35 @@ func (v *topView) summary(now time.Time) []styledLine {
 	return all
 }
 
-// isListedBelow reports whether a problem is about jobs, which are listed below.
-func isListedBelow(problem string) bool {
-	return strings.HasPrefix(problem, "job ") || strings.HasPrefix(problem, "execution ") || strings.Contains(problem, " more jobs ")
+// The beginnings of the problems that repeat the lists of a status. Servers of every release write them. Nothing else
+// ties a problem to a list: older servers send no kinds, and the kind job also has problems that are in no list.
+const (
+	jobFailedPhrase    = "job %s failed "                 // written in cmd/internal/service/status as "job %s failed "
+	jobUnplacedPhrase  = "job %s did not run "            // written in cmd/internal/service/status as "job %s did not run "
+	stuckPhrase        = "execution %s of %s has waited " // written in cmd/internal/service/status as "execution %s of %s has waited "
+	moreFailedPhrase   = " more jobs failed"              // written in cmd/internal/service/status as "%d more jobs failed"
+	moreUnplacedPhrase = " more jobs found no member"     // written in cmd/internal/service/status as "%d more jobs found no member"
+)
+
+// isListedBelow reports whether a section has a row for a problem, or counts it in its heading.
+func (v *topView) isListedBelow(problem string) bool {
+	begins := func(phrase string, names ...any) bool {
+		return strings.HasPrefix(problem, fmt.Sprintf(phrase, names...))
+	}
+	counts := func(phrase string) bool { return strings.HasPrefix(strings.TrimLeft(problem, "0123456789"), phrase) }
+	return slices.ContainsFunc(v.FailedJobs, func(j api.FailedJob) bool { return begins(jobFailedPhrase, j.Job) }) ||
+		slices.ContainsFunc(v.Unplaced, func(j api.UnplacedJob) bool { return begins(jobUnplacedPhrase, j.Job) }) ||
+		slices.ContainsFunc(v.listedStuck(), func(x api.StuckRun) bool { return begins(stuckPhrase, x.Execution, x.Job) }) ||
+		len(v.FailedJobs) > 0 && counts(moreFailedPhrase) ||
+		v.AllUnplaced > len(v.Unplaced) && counts(moreUnplacedPhrase)
+}
+
+// listedStuck returns the stuck executions that get a row: none if the reasons of all waits are listed instead.
+func (v *topView) listedStuck() []api.StuckRun {
+	if len(v.Waits) > 0 {
+		return nil
+	}
+	return v.Stuck
 }
 
 // topSection is a list that may be incomplete.
@@ -317,15 +343,13 @@ func (v *topView) sections(now time.Time) (all []topSection) {
 	for _, j := range v.Unplaced {
 		unplaced.Add(j.Job, j.Why)
 	}
-	add(unplaced, 0)
+	add(unplaced, v.AllUnplaced)
 	waits := printer.Table{Columns: []string{"WAITING", "WHY"}}
 	for _, w := range v.Waits {
 		waits.Add(w.Count, w.Why)
 	}
-	if len(v.Waits) == 0 {
-		for _, x := range v.Stuck {
-			waits.Add(x.Job, x.Why)
-		}
+	for _, x := range v.listedStuck() {
+		waits.Add(x.Job, x.Why)
 	}
 	add(waits, 0)
 	running := printer.Table{Columns: []string{"RUNNING", "FOR", "MEMBER", "ATTEMPT", "EXECUTION"}, Optional: []string{"ATTEMPT", "MEMBER"}}

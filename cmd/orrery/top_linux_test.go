@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,4 +99,38 @@ func TestTopFitsTheTerminal(t *testing.T) {
 	if len(all) > 24 || strings.ContainsAny(text.String(), "\x1b\a") || t.Failed() {
 		t.Errorf("%d lines:\n%s", len(all), text.String())
 	}
+}
+
+func TestTopLeavesOutOnlyTheProblemsThatItLists(t *testing.T) {
+	const stuck = "execution 7 of s has waited for 2m: unplaced"
+	listed := []string{
+		"job f failed 5m ago: exit code 3", "8 more jobs failed: see orrery job list --status failed",
+		"job u did not run at its last due time: no member", "2 more jobs found no member: see orrery job list --status unplaced", stuck,
+	}
+	unlisted := []string{
+		"job f runs on both sides", "job f ran early for 2 due times", "3 more jobs ran early", "job u waits for 3 of resource r, whose capacity is 2",
+		"job f has an older definition, because an upgrade dropped a write", "execution 7 of s may still run on the machine that had the name m before",
+		"job g failed 1m ago: exit code 1",
+	}
+	v := topView{Overview: api.Overview{Status: api.Status{
+		Member: "a", Problems: slices.Concat(listed, unlisted), Stuck: []api.StuckRun{{Job: "s", Execution: "7"}},
+		FailedJobs: []api.FailedJob{{Job: "f"}}, AllFailed: 9, Unplaced: []api.UnplacedJob{{Job: "u"}}, AllUnplaced: 3,
+	}}}
+	expect := func(want []string) {
+		t.Helper()
+		var shown []string
+		counted := false
+		for _, line := range v.lines(noon, 200, 0) {
+			if problem, ok := strings.CutPrefix(line.text, "- "); ok {
+				shown = append(shown, problem)
+			}
+			counted = counted || strings.HasPrefix(line.text, "UNPLACED") && strings.HasSuffix(line.text, "and 2 more")
+		}
+		if !slices.Equal(shown, want) || !counted {
+			t.Errorf("the other unplaced jobs are counted: %v; the problems are\n%q, want\n%q", counted, shown, want)
+		}
+	}
+	expect(unlisted)
+	v.Waits = []api.Wait{{Why: "no free slot", Count: 4}} // they take the place of the stuck executions
+	expect(slices.Concat([]string{stuck}, unlisted))
 }

@@ -14,9 +14,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 func upcomingCommand() *cobra.Command {

@@ -19,8 +19,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
-	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/sim/report"
 )
 
@@ -35,9 +35,10 @@ type workload struct {
 
 var workloads = []workload{
 	{"swarms of faults", 5, []string{"explore", "scenarios/swarm"}, false},
+	{"swarms with an upgrade", 2, []string{"explore", "scenarios/swarm-upgrade"}, false},
 	{"random scenarios", 5, []string{"random", "--for", "1h"}, false},
 	{"scenarios with faults", 2, []string{"explore", "--set", "faults"}, false},
-	{"swarms of faults, sandbox", 2, []string{"explore", "scenarios/swarm", "--engine", "sandbox"}, false},
+	{"swarms of faults, sandbox", 2, []string{"explore", "scenarios/swarm-upgrade", "--engine", "sandbox"}, false},
 	{"the API against a model", 1, []string{"test", "./cmd/internal/lab/apimodel", "-run", "TestCampaign", "-timeout", "0", "-v"}, true},
 }
 
@@ -52,9 +53,9 @@ func campaignCommand() *cobra.Command {
 		Use:   "campaign FILE",
 		Short: "Run new seeds for hours and accumulate the results",
 		Long: "Run many kinds of scenarios with new seeds until the time is up or Ctrl-C, and add the results to FILE:\n" +
-			"for each build the seeds, virtual hours, checked promises and injected faults, and each failure with\n" +
-			"the smallest scenario that reproduces it. The next call resumes from there. An HTML report is written\n" +
-			"next to the file.",
+			"for each build its commit, the seeds, virtual hours, checked promises and injected faults, and each\n" +
+			"failure with the smallest scenario that reproduces it. The next call resumes from there. An HTML report\n" +
+			"is written next to the file.",
 		Example: "  sim campaign out/campaign.json --for 8h",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
@@ -80,7 +81,8 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 	if err != nil {
 		return err
 	}
-	c, err := openCampaign(file, usage.Release(version))
+	release := usage.Release(version)
+	c, err := openCampaign(file, release, ownCommit(cmd.Context(), release))
 	if err != nil {
 		return err
 	}
@@ -123,7 +125,7 @@ type campaign struct {
 	failed  map[string]bool // workloads that cannot run on this machine
 }
 
-func openCampaign(file, release string) (*campaign, error) {
+func openCampaign(file, release string, commit report.Commit) (*campaign, error) {
 	c := &campaign{file: file, failed: map[string]bool{}}
 	text, err := os.ReadFile(file)
 	if err == nil {
@@ -132,11 +134,19 @@ func openCampaign(file, release string) (*campaign, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: not a campaign: %w", file, err)
 	}
-	if i := slices.IndexFunc(c.all, func(one *report.Campaign) bool { return one != nil && one.Release == release }); i >= 0 {
-		c.current = c.all[i]
+	c.all = slices.DeleteFunc(c.all, func(one *report.Campaign) bool { return one == nil })
+	for _, one := range c.all {
+		if one.Commit.Hash == "" { // older files have only the release
+			one.Commit = commitOfRelease(one.Release)
+		}
+		if one.Release == release && one.Commit.Hash == commit.Hash && one.Commit.Modified == commit.Modified {
+			c.current = one
+		}
+	}
+	if c.current != nil {
 		return c, nil
 	}
-	c.current = &report.Campaign{Release: release, Begun: time.Now().UTC()}
+	c.current = &report.Campaign{Release: release, Commit: commit, Begun: time.Now().UTC()}
 	c.all = append(c.all, c.current)
 	return c, nil
 }

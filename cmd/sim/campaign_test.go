@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/orrery-scheduler/orrery/sim/report"
 )
 
 // A campaign resumes where it stopped, records each failure once with its smallest scenario, and skips the
@@ -32,7 +34,7 @@ func TestCampaignResumes(t *testing.T) {
 			`{"runs":3,"broken":1,"virtual_seconds":7200,"real_seconds":30,"probes":["a-probe"],"probes_known":9,"judged":{"calm":3},"faults":{"crash":5}}` + "\n"), nil, errBroken
 	}
 	steps := func(n int) (said []string) {
-		c, err := openCampaign(file, "v1")
+		c, err := openCampaign(file, "v1", report.Commit{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +76,7 @@ func TestCampaignResumes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, part := range []string{"Release v1", "calm of a", "members 1 server", "no leader", "crash", "of 9", "404, want 200", "broken in 2 ways."} {
+	for _, part := range []string{"release v1", "cluster-settles of a", "members 1 server", "no leader", "crash", "of 9", "404, want 200", "broken in 2 ways."} {
 		if !strings.Contains(string(page), part) {
 			t.Errorf("the page lacks %q", part)
 		}
@@ -82,7 +84,7 @@ func TestCampaignResumes(t *testing.T) {
 	if err := os.WriteFile(file, []byte("{"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openCampaign(file, "v1"); err == nil || !strings.Contains(err.Error(), "not a campaign") {
+	if _, err := openCampaign(file, "v1", report.Commit{}); err == nil || !strings.Contains(err.Error(), "not a campaign") {
 		t.Errorf("error %v for another file", err)
 	}
 }
@@ -90,7 +92,7 @@ func TestCampaignResumes(t *testing.T) {
 // This runs the real API model test for one seed, so that neither side can change the summary line alone.
 func TestCampaignReadsAPIModelSummary(t *testing.T) {
 	t.Parallel()
-	c, err := openCampaign(filepath.Join(t.TempDir(), "campaign.json"), "v1")
+	c, err := openCampaign(filepath.Join(t.TempDir(), "campaign.json"), "v1", report.Commit{})
 	if err != nil {
 		t.Fatal(err)
 	}

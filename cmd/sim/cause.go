@@ -12,8 +12,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/sim"
+	"github.com/orrery-scheduler/orrery/sim/promise"
 )
 
 type causeFlags struct {
@@ -65,7 +66,7 @@ func (f *causeFlags) check() error {
 	case f.points < 2:
 		return fmt.Errorf("--points %d: want at least 2", f.points)
 	}
-	return errors.Join(checkPromiseName(f.promise), f.workFlags.check())
+	return errors.Join(resolvePromise(&f.promise), f.workFlags.check())
 }
 
 func (f *causeFlags) run(cmd *cobra.Command, args []string) error {
@@ -134,7 +135,7 @@ func (a *explanation) find(ctx context.Context, f *causeFlags, progress *printer
 }
 
 func (a *explanation) title(w io.Writer) {
-	fmt.Fprintf(w, "%s  seed %d: %s is broken\n", title(a.scenario), a.seed, a.promise)
+	fmt.Fprintf(w, "%s  seed %d: %s is broken\n", title(a.scenario), a.seed, promise.Title(a.promise))
 	for _, line := range a.evidence[:min(len(a.evidence), evidenceShown)] {
 		fmt.Fprintf(w, "  %s\n", firstLine(line))
 	}
@@ -145,6 +146,7 @@ type jsonExplanation struct {
 	Scenario   string       `json:"scenario"`
 	Seed       uint64       `json:"seed"`
 	Promise    string       `json:"promise"`
+	Title      string       `json:"title"` // of the promise
 	Evidence   []string     `json:"evidence"`
 	Futures    int          `json:"futures"`
 	Line       []jsonShare  `json:"line"`
@@ -192,7 +194,7 @@ func (s share) json() jsonShare { return jsonShare{s.Step, s.At.Nanoseconds(), s
 
 func (a *explanation) json(w io.Writer) error {
 	out := jsonExplanation{
-		Scenario: title(a.scenario), Seed: a.seed, Promise: a.promise, Evidence: a.evidence, Futures: a.turn.futures,
+		Scenario: title(a.scenario), Seed: a.seed, Promise: a.promise, Title: promise.Title(a.promise), Evidence: a.evidence, Futures: a.turn.futures,
 		Inevitable: a.turn.after.json(), Causes: toJSONRecords(a.turn.chain),
 		Needs: jsonNeeds{AsItIs: jsonRatio(a.needs.unchanged), Alone: jsonRatio(a.needs.alone), Exact: a.needs.exact, Spare: a.needs.unneeded},
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
@@ -125,7 +125,7 @@ func TestCauseOutput(t *testing.T) {
 	a.needs.text(&out)
 	a.dropped.text(&out)
 	a.turn.text(&out)
-	want := `plain  seed 7: calm is broken
+	want := `plain  seed 7: cluster-settles is broken
   one
   two
 

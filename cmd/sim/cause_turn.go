@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -499,8 +499,8 @@ func (c *comparison) text(w io.Writer) {
 	}
 	io.WriteString(w, t.Text(0))
 	for i, engine := range compared {
-		for _, promise := range slices.Sorted(maps.Keys(c.broke[i])) {
-			fmt.Fprintf(w, "  %s broken by the %s with seeds %s\n", promise, engine, strings.Trim(fmt.Sprint(c.broke[i][promise]), "[]"))
+		for _, name := range slices.Sorted(maps.Keys(c.broke[i])) {
+			fmt.Fprintf(w, "  %s broken by the %s with seeds %s\n", promise.Title(name), engine, strings.Trim(fmt.Sprint(c.broke[i][name]), "[]"))
 		}
 	}
 	for i, engine := range compared {
@@ -541,6 +541,7 @@ type jsonComparison struct {
 
 	ModelBroke   map[string][]uint64 `json:"broken_by_model"` // seeds by promise; empty for the sum
 	SandboxBroke map[string][]uint64 `json:"broken_by_sandbox"`
+	Titles       map[string]string   `json:"titles"` // by promise, where they differ from its name
 }
 
 type jsonFigure struct {
@@ -552,7 +553,7 @@ type jsonFigure struct {
 }
 
 func (c *comparison) json(w io.Writer) {
-	line := jsonComparison{Scenario: c.title, Seeds: c.seeds, Runs: c.runs(), ModelOnly: append([]string{}, c.only(0)...), SandboxOnly: append([]string{}, c.only(1)...), ModelBroke: c.broke[0], SandboxBroke: c.broke[1]}
+	line := jsonComparison{Scenario: c.title, Seeds: c.seeds, Runs: c.runs(), ModelOnly: append([]string{}, c.only(0)...), SandboxOnly: append([]string{}, c.only(1)...), ModelBroke: c.broke[0], SandboxBroke: c.broke[1], Titles: titlesByName()}
 	for _, f := range c.figures() {
 		j := jsonFigure{Name: f.name, Unit: string(f.unit), ModelIs: f.verdict()}
 		for i, to := range []**float64{&j.Model, &j.Sandbox} {

@@ -62,7 +62,7 @@ func guest(t *testing.T) string {
 const notForTheSandbox = "members 1 server\nlasts 2s\nengines model, live # the knob is the model's\npromise calm within 1s of heal\n"
 
 // Every run of a command must use the requested engine.
-func TestEachCommandRunsInTheSandbox(t *testing.T) {
+func TestEachCommandRunsInTheSandbox_long(t *testing.T) {
 	longtest.Only(t)
 	missed := folder + "/below/missed"
 	cases := map[string]struct {

@@ -15,8 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/sim"
+	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/search"
 )
@@ -337,6 +338,7 @@ func (f *finding) reproduceCommand() string {
 // jsonFinding is the line for one kind of failure; jsonExploration is the summary.
 type jsonFinding struct {
 	Promise   string   `json:"promise"` // "simulator" for a bug in the simulator
+	Title     string   `json:"title"`   // of the promise
 	Job       string   `json:"job,omitempty"`
 	Kind      string   `json:"kind"`
 	Runs      int      `json:"runs"`
@@ -361,19 +363,20 @@ type jsonExploration struct {
 	Reactions      int      `json:"reactions"`      // with --cover or --guided
 	Kept           int      `json:"kept,omitempty"` // with --guided: runs to build on
 
-	Judged map[string]int `json:"judged"` // number of checks by promise
-	Faults map[string]int `json:"faults"` // number of injections by fault
+	Judged map[string]int    `json:"judged"` // number of checks by promise
+	Titles map[string]string `json:"titles"` // by promise, where they differ from its name
+	Faults map[string]int    `json:"faults"` // number of injections by fault
 }
 
 func (x *exploration) endJSON() {
 	e := newEncoder(x.out)
 	for _, f := range x.findings.all {
-		e.Encode(jsonFinding{f.promise, f.job, f.kind, f.runs, title(f.scenario), f.seed, f.steps, f.at.Seconds(), f.evidence, f.file, f.runner.engineName()})
+		e.Encode(jsonFinding{f.promise, promise.Title(f.promise), f.job, f.kind, f.runs, title(f.scenario), f.seed, f.steps, f.at.Seconds(), f.evidence, f.file, f.runner.engineName()})
 	}
 	real := time.Since(x.started).Seconds()
 	e.Encode(jsonExploration{
 		Runs: x.runs, Broken: x.bad, Failures: len(x.findings.all), VirtualSeconds: x.virtual.Seconds(), RealSeconds: real,
 		SeedsPerSecond: float64(x.runs) / max(real, 0.001), Probes: slices.Sorted(maps.Keys(x.probes)), ProbesKnown: x.known,
-		Reactions: len(x.reaction), Kept: x.kept, Judged: x.judged, Faults: x.faults,
+		Reactions: len(x.reaction), Kept: x.kept, Judged: x.judged, Titles: titlesByName(), Faults: x.faults,
 	})
 }

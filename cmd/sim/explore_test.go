@@ -107,7 +107,7 @@ func TestCtrlCEndsAnExplorationWithItsSummary(t *testing.T) {
 }
 
 // The order in which runs finish must not affect what is tried next.
-func TestGuidedExplorationIsIndependentOfWorkers(t *testing.T) {
+func TestGuidedExplorationIsIndependentOfWorkers_long(t *testing.T) {
 	longtest.Only(t)
 	var all [2]jsonExploration
 	for i, jobs := range []string{"1", "3"} {

@@ -121,7 +121,7 @@ var unsafeInFileName = regexp.MustCompile(`[^A-Za-z0-9_.-]+`)
 func (x *finding) fileName() string {
 	h := fnv.New32a()
 	h.Write([]byte(x.signature.String()))
-	parts := []string{unsafeInFileName.ReplaceAllString(filepath.Base(title(x.scenario)), "-"), x.promise}
+	parts := []string{unsafeInFileName.ReplaceAllString(filepath.Base(title(x.scenario)), "-"), promise.Title(x.promise)}
 	if x.job != "" {
 		parts = append(parts, x.job)
 	}
@@ -174,9 +174,9 @@ type signature struct {
 
 func (s signature) String() string {
 	if s.job == "" {
-		return s.promise + ": " + s.kind
+		return promise.Title(s.promise) + ": " + s.kind
 	}
-	return s.promise + " of " + s.job + ": " + s.kind
+	return promise.Title(s.promise) + " of " + s.job + ": " + s.kind
 }
 
 // signatureOf returns the signature of a broken promise. It uses the first evidence,
@@ -407,7 +407,7 @@ func (h noFailureError) Error() string {
 	what := "every promise"
 	switch {
 	case h.promise != "":
-		what = h.promise
+		what = promise.Title(h.promise)
 	case len(h.scenario.MustBreaks) > 0:
 		what = mustBreak(h.scenario)
 	}
@@ -426,16 +426,40 @@ func argument(s *scenario.Scenario) string {
 	return title(s)
 }
 
-// checkPromiseName checks that a promise called name exists; "" stands for any.
-func checkPromiseName(name string) error {
+// resolvePromise turns the value of --promise, a name or a title, into a name; "" stands for any.
+func resolvePromise(flag *string) error {
+	if p, ok := promise.Find(*flag); ok {
+		*flag = p.Name
+		return nil
+	}
 	known := []string{"no-panic"}
+	if *flag == "" || *flag == known[0] {
+		return nil
+	}
 	for _, p := range promise.All {
 		known = append(known, p.Name)
 	}
-	if name == "" || slices.Contains(known, name) {
-		return nil
+	return fmt.Errorf("--promise %s: want one of %s", *flag, titles(known))
+}
+
+// titles lists the promises of these names for people.
+func titles(names []string) string {
+	var all []string
+	for _, name := range names {
+		all = append(all, promise.Title(name))
 	}
-	return fmt.Errorf("--promise %s: want one of %s", name, strings.Join(known, ", "))
+	return strings.Join(all, ", ")
+}
+
+// titlesByName returns the titles that differ from the names, for JSON objects whose keys are names.
+func titlesByName() map[string]string {
+	all := map[string]string{}
+	for _, p := range promise.All {
+		if title := promise.Title(p.Name); title != p.Name {
+			all[p.Name] = title
+		}
+	}
+	return all
 }
 
 // loadOne reads the only scenario of a command.

@@ -74,7 +74,7 @@ func (t *tally) add(o *outcome) {
 		t.caught = cmp.Or(t.caught, o)
 	case broken:
 		for _, v := range o.brokenPromises() {
-			t.fail(o, v.Promise+" is broken", evidenceOf(v))
+			t.fail(o, promise.Title(v.Promise)+" is broken", evidenceOf(v))
 		}
 	case diverged:
 		t.fail(o, "not deterministic", strings.Split(o.divergence, "\n"))
@@ -144,11 +144,11 @@ func (t *tally) asExpected() int {
 	return n
 }
 
-// mustBreak joins the names of the promises that must break.
+// mustBreak joins the titles of the promises that must break.
 func mustBreak(s *scenario.Scenario) string {
 	var names []string
 	for _, m := range s.MustBreaks {
-		names = append(names, string(m.Promise))
+		names = append(names, m.Promise.Title())
 	}
 	return strings.Join(names, " and ")
 }

@@ -101,7 +101,7 @@ func TestVerdictOverAllSeeds(t *testing.T) {
 func shown(t *testing.T, format string, s *scenario.Scenario, how string) string {
 	t.Helper()
 	var out bytes.Buffer
-	p := newPrinter(format, &out, io.Discard)
+	p := newPrinter(format, false, &out, io.Discard)
 	one, all := runs(s, how)
 	jobs := make([]job, one.seeds)
 	for i := range jobs {

@@ -18,8 +18,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
-	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 )
 
 // Exit codes. Scripts can rely on them instead of the output.
@@ -166,5 +166,7 @@ func programNameOf(file string, info *debug.BuildInfo) string {
 	case info != nil && info.Main.Sum != "":
 		return "go run " + info.Path + "@" + info.Main.Version
 	}
-	return "go run ./cmd/sim"
+	return runInCheckout
 }
+
+const runInCheckout = "go run ./cmd/sim"

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage/usagetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
-	"github.com/orrery-scheduler/orrery/cmd/internal/usage/usagetest"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -171,15 +171,14 @@ func TestAllFilesAreRead(t *testing.T) {
 
 // unstable matches output that varies between machines, or with every change to an actor.
 var (
-	unstable = regexp.MustCompile(`\.\d{3}  |after [\d.]+m?s |\d+ checked|\d+ virtual .* messages|trace [0-9a-f]+`)
+	unstable = regexp.MustCompile(`\.\d{3}  |after [\d.]+m?s |(?m:^  [✓·] \d+ .*)|\d+ virtual .* messages|trace [0-9a-f]+`)
 	number   = regexp.MustCompile(`[0-9a-f]{32}|\d+(\.\d+)?`)
-	counts   = regexp.MustCompile(`(?m)· .*$`)
-	verdicts = regexp.MustCompile(`(?m)((?:^  ✓ .*\n){2})(?:^  ✓ .*\n)+`) // there are more of them with every release
+	counts   = regexp.MustCompile(`(?m)   · .*$`)
 )
 
 func stable(text string) string {
 	text = unstable.ReplaceAllStringFunc(text, func(s string) string { return number.ReplaceAllString(s, "N") })
-	return verdicts.ReplaceAllString(counts.ReplaceAllString(text, "· …"), "$1  ✓ …\n")
+	return counts.ReplaceAllString(text, "   · …")
 }
 
 func TestTextOutput(t *testing.T) {

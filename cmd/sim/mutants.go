@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -397,11 +397,11 @@ func (p *textMutants) print(x *mutantResult) {
 func (x *mutantResult) describe() string {
 	switch {
 	case x.caught && x.always():
-		return fmt.Sprintf("caught by %s with each of %s, %.1f s", strings.Join(x.promises, ", "), printer.Plural(x.seeds, "seed"), x.real.Seconds())
+		return fmt.Sprintf("caught by %s with each of %s, %.1f s", titles(x.promises), printer.Plural(x.seeds, "seed"), x.real.Seconds())
 	case x.caught:
-		text := fmt.Sprintf("caught by %s in %s, seed %d, %s tried, %.1f s", strings.Join(x.promises, ", "), x.scenario, x.seed, printer.Plural(x.seeds, "seed"), x.real.Seconds())
+		text := fmt.Sprintf("caught by %s in %s, seed %d, %s tried, %.1f s", titles(x.promises), x.scenario, x.seed, printer.Plural(x.seeds, "seed"), x.real.Seconds())
 		if len(x.also) > 0 {
-			text += "; also broken: " + strings.Join(x.also, ", ")
+			text += "; also broken: " + titles(x.also)
 		}
 		return text
 	case x.always() && x.seeds > 0:
@@ -409,7 +409,7 @@ func (x *mutantResult) describe() string {
 	}
 	text := fmt.Sprintf("A HOLE: not caught with %s, %.1f s", printer.Plural(x.seeds, "seed"), x.real.Seconds())
 	if len(x.also) > 0 {
-		text += "; in the last run other promises broke: " + strings.Join(x.also, ", ")
+		text += "; in the last run other promises broke: " + titles(x.also)
 	}
 	return text
 }
@@ -432,6 +432,7 @@ type jsonMutant struct {
 	Component string   `json:"component"`
 	Caught    bool     `json:"caught"`
 	Promise   string   `json:"promise"` // that caught it, separated by commas; "" for a hole
+	Title     string   `json:"title"`   // the same, by their titles
 	Seeds     int      `json:"seeds"`   // tried, including the one that caught it
 	Seconds   float64  `json:"seconds"`
 	Scenario  string   `json:"scenario"`
@@ -442,7 +443,7 @@ type jsonMutant struct {
 
 func (p *jsonMutants) print(x *mutantResult) {
 	also := append([]string{}, x.also...)
-	p.out.Encode(jsonMutant{x.name, x.component, x.caught, strings.Join(x.promises, ", "), x.seeds, x.real.Seconds(), x.scenario, x.seed, x.breaks, also})
+	p.out.Encode(jsonMutant{x.name, x.component, x.caught, strings.Join(x.promises, ", "), titles(x.promises), x.seeds, x.real.Seconds(), x.scenario, x.seed, x.breaks, also})
 }
 
 func (p *jsonMutants) end(int, int) error { return nil }
@@ -456,11 +457,11 @@ type markdownMutants struct {
 }
 
 func (p *markdownMutants) print(x *mutantResult) {
-	by := strings.Join(x.promises, ", ")
+	by := titles(x.promises)
 	if !x.caught {
 		by = "**nothing: a hole**"
 	}
-	also := strings.Join(x.also, ", ")
+	also := titles(x.also)
 	p.rows = append(p.rows, fmt.Sprintf("| `%s` | %s | %s | %s | %d | %s |",
 		x.name, cell(x.component), cell(x.breaks), by, x.seeds, also))
 }

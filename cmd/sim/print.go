@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 )
 
@@ -19,22 +19,23 @@ type runPrinter interface {
 	end([]*tally)
 }
 
-func newPrinter(format string, out, errs io.Writer) runPrinter {
+func newPrinter(format string, allPromises bool, out, errs io.Writer) runPrinter {
 	switch format {
 	case "json":
 		return &jsonPrinter{out: newEncoder(out), errs: errs}
 	case "junit":
 		return &junitPrinter{w: out}
 	}
-	return &textPrinter{w: out}
+	return &textPrinter{w: out, allPromises: allPromises}
 }
 
-// textPrinter prints for people. A single run is shown as it happens, with a verdict for
-// each promise. For several runs there is one line each, and a summary of the failures.
+// textPrinter prints for people. A single run is shown as it happens, with its
+// verdicts. For several runs there is one line each, and a summary of the failures.
 type textPrinter struct {
-	w      io.Writer
-	single bool
-	width  int // of the longest title
+	w           io.Writer
+	allPromises bool
+	single      bool
+	width       int // of the longest title
 }
 
 func (p *textPrinter) begin(jobs []job) {
@@ -65,10 +66,10 @@ func (p *textPrinter) outcome(o *outcome) {
 	fmt.Fprintf(p.w, "%s %-*s  seed %-4d  %s  %s: %s\n", o.mark(), p.width, title(o.scenario), o.seed, o.trace(), speed(o), o.summary())
 }
 
-// printVerdicts prints all verdicts of a run.
+// printVerdicts prints the verdicts of a run.
 func (p *textPrinter) printVerdicts(o *outcome) {
 	fmt.Fprintln(p.w)
-	writeVerdicts(p.w, o.result.Verdicts)
+	writeVerdicts(p.w, o.result.Verdicts, o.scenario.Waivers, p.allPromises)
 	for _, probe := range o.tally.unreached() {
 		fmt.Fprintf(p.w, "  ! probe %s was not reached; at least one seed must reach it, not necessarily this one\n", probe)
 	}
@@ -87,28 +88,6 @@ func (p *textPrinter) printVerdicts(o *outcome) {
 	if how := o.status(); how != kept && how != caught {
 		fmt.Fprintf(p.w, "reproduce: %s\n", reproduceCommand(o))
 	}
-}
-
-func writeVerdicts(w io.Writer, verdicts []promise.Verdict) {
-	for _, v := range verdicts {
-		fmt.Fprintf(w, "  %s %-24s %s\n", mark(v.Kept()), v.Promise, verdictText(v))
-		for _, note := range v.Notes {
-			fmt.Fprintf(w, "      not checked: %s\n", note)
-		}
-		for _, text := range evidenceOf(v) {
-			fmt.Fprintf(w, "      %s\n", text)
-		}
-	}
-}
-
-func verdictText(v promise.Verdict) string {
-	switch {
-	case v.Kept() && v.Judged == 0:
-		return "nothing to check"
-	case v.Kept():
-		return fmt.Sprintf("kept, %d checked", v.Judged)
-	}
-	return fmt.Sprintf("BROKEN, %d checked", v.Judged)
 }
 
 func mark(ok bool) string {
@@ -143,7 +122,7 @@ func (o *outcome) summary() string {
 	case halted:
 		return "stopped early"
 	}
-	return "BROKEN " + strings.Join(o.broken(), ", ")
+	return "BROKEN " + titles(o.broken())
 }
 
 // trace returns a short form of the trace's hash.
@@ -225,6 +204,7 @@ type jsonRun struct {
 
 type jsonVerdict struct {
 	Name     string   `json:"name"`
+	Title    string   `json:"title"` // as in text
 	Kept     bool     `json:"kept"`
 	Judged   int      `json:"judged"`
 	Evidence []string `json:"evidence,omitempty"`
@@ -245,7 +225,7 @@ func (p *jsonPrinter) outcome(o *outcome) {
 		run.Deterministic = &same
 	}
 	for _, v := range r.Verdicts {
-		run.Promises = append(run.Promises, jsonVerdict{v.Promise, v.Kept(), v.Judged, evidenceOf(v), v.Notes})
+		run.Promises = append(run.Promises, jsonVerdict{v.Promise, promise.Title(v.Promise), v.Kept(), v.Judged, evidenceOf(v), v.Notes})
 	}
 	p.out.Encode(run)
 }
@@ -283,10 +263,16 @@ type junitSuite struct {
 }
 
 type junitCase struct {
-	Class   string        `xml:"classname,attr"`
-	Name    string        `xml:"name,attr"`
-	Skipped *junitReason  `xml:"skipped"`
-	Failure *junitFailure `xml:"failure"`
+	Class   string         `xml:"classname,attr"`
+	Name    string         `xml:"name,attr"`
+	Title   *junitProperty `xml:"properties>property"` // if it differs from Name
+	Skipped *junitReason   `xml:"skipped"`
+	Failure *junitFailure  `xml:"failure"`
+}
+
+type junitProperty struct {
+	Name  string `xml:"name,attr"`
+	Value string `xml:"value,attr"`
 }
 
 type junitReason struct {
@@ -304,9 +290,11 @@ func (p *junitPrinter) outcome(o *outcome) {
 	s := junitSuite{Name: fmt.Sprintf("%s seed %d", title(o.scenario), o.seed), Time: fmt.Sprintf("%.3f", o.real.Seconds())}
 	if o.result.MustFail {
 		s.mustBreak(o)
+		s.entitle("must-break " + mustBreak(o.scenario))
 	} else {
 		for _, v := range o.result.Verdicts {
 			s.add(v.Promise, v.Kept(), evidenceOf(v)...)
+			s.entitle(promise.Title(v.Promise))
 		}
 	}
 	if o.twice && !o.result.Stopped {
@@ -321,7 +309,11 @@ func (p *junitPrinter) outcome(o *outcome) {
 // mustBreak adds the only case of a run that must break a promise. If other seeds may
 // still catch it, a miss is not a failure.
 func (s *junitSuite) mustBreak(o *outcome) {
-	name := "must-break " + mustBreak(o.scenario)
+	var names []string
+	for _, m := range o.scenario.MustBreaks {
+		names = append(names, string(m.Promise))
+	}
+	name := "must-break " + strings.Join(names, " and ")
 	if o.status() == missed && o.tally.seeds > 1 {
 		s.Cases = append(s.Cases, junitCase{Class: s.Name, Name: name, Skipped: &junitReason{"not caught with this seed"}})
 		return
@@ -336,6 +328,13 @@ func (s *junitSuite) add(name string, good bool, why ...string) {
 		c.Failure = &junitFailure{why[0], strings.Join(why, "\n")}
 	}
 	s.Cases = append(s.Cases, c)
+}
+
+// entitle gives the last case its title. CI servers keep the history of a case by its name, so that never changes.
+func (s *junitSuite) entitle(title string) {
+	if c := &s.Cases[len(s.Cases)-1]; c.Name != title {
+		c.Title = &junitProperty{"title", title}
+	}
 }
 
 func (p *junitPrinter) add(s junitSuite) {

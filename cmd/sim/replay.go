@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/merge"
-	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/store"
@@ -26,6 +26,8 @@ type replayFlags struct {
 	knobs    []string
 	member   string
 	scenario string
+
+	allPromises bool
 }
 
 func replayCommand() *cobra.Command {
@@ -52,6 +54,7 @@ func replayCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.member, "member", "", "replay only this member")
 	cmd.Flags().StringSliceVar(&f.knobs, "knob", nil, "break this rule; repeatable")
 	cmd.Flags().StringVar(&f.scenario, "scenario", "", "write a scenario like the recorded run to this file, with or without its extension")
+	addAllPromisesFlag(cmd, &f.allPromises)
 	cmd.MarkFlagsMutuallyExclusive("scenario", "knob")
 	return cmd
 }
@@ -94,7 +97,7 @@ func (f *replayFlags) run(cmd *cobra.Command, files []string) error {
 	}
 	judged := r.Judge()
 	fmt.Fprintln(cmd.OutOrStdout())
-	writeVerdicts(cmd.OutOrStdout(), judged.Verdicts)
+	writeVerdicts(cmd.OutOrStdout(), judged.Verdicts, nil, f.allPromises)
 	if !judged.Kept {
 		return errBroken
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 )
 
 // recorded runs a scenario and returns the file with its members' recordings.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/merge"
-	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/report"
 )
@@ -147,7 +147,7 @@ func titleOf(r *merge.Run, files []string) string {
 // summaryOf sums up the verdicts over a recording.
 func summaryOf(r *sim.Result) string {
 	if broken := (&outcome{result: r}).broken(); broken != nil {
-		return "BROKEN " + strings.Join(broken, ", ")
+		return "BROKEN " + titles(broken)
 	}
 	return "kept, as far as recorded"
 }

@@ -50,12 +50,9 @@ func TestReportCommand(t *testing.T) {
 	checkCalls(t, cases, "report")
 }
 
-// TestReportPage uses reports in a browser.
-func TestReportPage(t *testing.T) {
+// TestReportPage_long uses reports in a browser.
+func TestReportPage_long(t *testing.T) {
 	longtest.Only(t)
-	if testing.Short() {
-		t.Skip("slow browser test; skipped with -short")
-	}
 	ctx := browsertest.Start(t)
 	t.Chdir("../..") // so that the pages show the usual paths
 	failover := reportOf(t, "scenarios/leader-failover")

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"regexp"
 	"slices"
 	"time"
 
@@ -101,7 +102,7 @@ func (p replay) watchBuild(ctx context.Context, see func(sim.Record) (enough boo
 	defer cancel()
 	var errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, p.build, "trace", stdin, "--seed", fmt.Sprint(p.seed), "--format", "json")
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(scenario.Print(p.scenario)), &errs
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(printForAnyBuild(p.scenario)), &errs
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return err
@@ -142,4 +143,13 @@ func (r jsonRecord) record() sim.Record {
 		is.Data = r.Text
 	}
 	return is
+}
+
+// printForAnyBuild prints s with the names of promises, since older builds do not know their titles.
+func printForAnyBuild(s *scenario.Scenario) []byte {
+	text := scenario.Print(s)
+	for name, title := range titlesByName() {
+		text = regexp.MustCompile(`(?m)^((?:promise|waive|must-break) +)`+title+`( within| because|$)`).ReplaceAll(text, []byte("${1}"+name+"${2}"))
+	}
+	return text
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/search"
@@ -24,6 +24,8 @@ type runFlags struct {
 	seed  seedFlag
 	seeds seedsFlag
 	twice bool
+
+	allPromises bool
 }
 
 func runCommand() *cobra.Command {
@@ -53,6 +55,7 @@ func runCommand() *cobra.Command {
 	cmd.Flags().Var(&f.seed, "seed", "seed for all random choices")
 	cmd.Flags().Var(&f.seeds, "seeds", "range of seeds, such as 1..50")
 	cmd.Flags().BoolVar(&f.twice, "twice", false, "run each scenario twice and compare the trace hashes")
+	addAllPromisesFlag(cmd, &f.allPromises)
 	f.addFormat(cmd, "text, json (one object per line) or junit", "text", "json", "junit")
 	f.addJobs(cmd, "runs; always 1 with --engine live")
 	f.engine.addAll(cmd)
@@ -111,7 +114,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.workFlags.check(); err != nil {
 		return err
 	}
-	print := newPrinter(f.format, cmd.OutOrStdout(), cmd.ErrOrStderr())
+	print := newPrinter(f.format, f.allPromises, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	scenarios, err := loadSet(args, f.set, cmd.InOrStdin())
 	if err != nil {
 		return err

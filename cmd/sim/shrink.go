@@ -12,8 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/sim"
+	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/shrink"
 )
@@ -66,7 +67,7 @@ func (f *shrinkFlags) check() error {
 			return fmt.Errorf("-o %s: there is no folder %s", f.file, filepath.Dir(f.file))
 		}
 	}
-	return errors.Join(checkPromiseName(f.promise), f.workFlags.check())
+	return errors.Join(resolvePromise(&f.promise), f.workFlags.check())
 }
 
 func (f *shrinkFlags) run(cmd *cobra.Command, args []string) error {
@@ -87,7 +88,7 @@ func (f *shrinkFlags) run(cmd *cobra.Command, args []string) error {
 	progress := &shrinkProgress{progress: printer.NewProgress(cmd.ErrOrStderr(), 0), checker: j, started: time.Now(), stderr: cmd.ErrOrStderr(), lines: shrink.Lines(s)}
 	small, err := shrink.Shrink(j.prepare(found), j.firstFailing, progress.show)
 	if errors.Is(err, shrink.ErrHolds) && j.bug == nil {
-		lost := fmt.Errorf("%s breaks %s with seed %d, but not after printing and parsing it", title(s), found.promise, found.seed)
+		lost := fmt.Errorf("%s breaks %s with seed %d, but not after printing and parsing it", title(s), promise.Title(found.promise), found.seed)
 		return f.early(cmd.Context(), ctx, s, lost)
 	}
 	progress.end(small, cmd.Context().Err() != nil, ctx.Err() != nil)
@@ -233,11 +234,11 @@ func (j *shrinkChecker) finish(s *scenario.Scenario, found *failedRun) []byte {
 			evidence = b.evidence
 		}
 	}
-	head := []string{capitalize(j.promise) + " is broken:"}
+	head := []string{capitalize(promise.Title(j.promise)) + " is broken:"}
 	for _, line := range evidence[:min(len(evidence), evidenceShown)] {
 		head = append(head, "  "+firstLine(line))
 	}
-	head = append(head, fmt.Sprintf("Made by: sim shrink %s --seed %d --promise %s%s", argument(found.scenario), found.seed, j.promise, j.runner.flags))
+	head = append(head, fmt.Sprintf("Made by: sim shrink %s --seed %d --promise %s%s", argument(found.scenario), found.seed, promise.Title(j.promise), j.runner.flags))
 	s.About = commentText(head)
 	return scenario.Print(s)
 }

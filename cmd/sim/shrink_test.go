@@ -28,11 +28,8 @@ knob retry-for-ever
 must-break retries-bounded
 `
 
-func TestShrinkKeepsOnlyNeededLines(t *testing.T) {
+func TestShrinkKeepsOnlyNeededLines_long(t *testing.T) {
 	longtest.Only(t)
-	if testing.Short() {
-		t.Skip("slow; skipped with -short")
-	}
 	file := filepath.Join(t.TempDir(), "small")
 	got := call(t, planted, "shrink", "-", "-o", file, "--for", "1h") // it ends by itself
 	if got.code != exitKept || got.out != "" || !strings.Contains(got.err, "nothing more can be removed") {
@@ -60,7 +57,7 @@ func TestShrinkKeepsOnlyNeededLines(t *testing.T) {
 }
 
 // The first failing candidate wins, not the fastest.
-func TestShrinkIsTheSameWithOneWorkerAndMany(t *testing.T) {
+func TestShrinkIsTheSameWithOneWorkerAndMany_long(t *testing.T) {
 	longtest.Only(t)
 	one := call(t, planted, "shrink", "-", "--jobs", "1", "--for", "1h") // both end by themselves
 	many := call(t, planted, "shrink", "-", "--jobs", "3", "--for", "1h")
@@ -93,7 +90,7 @@ func TestShrinkErrors(t *testing.T) {
 	checkErrors(t, "shrink", map[string]expected{
 		"nothing is broken":         {args: []string{tiny}, err: "testdata/tiny keeps every promise with seed"},
 		"not with this seed":        {args: []string{tiny, "--seed", "5"}, err: "testdata/tiny keeps every promise with seed 5; to find a seed that breaks it, run sim explore testdata/tiny"},
-		"not this promise":          {args: []string{"-", "--promise", "calm", "--seed", "3"}, in: planted, err: "keeps calm with seed 3"},
+		"not this promise":          {args: []string{"-", "--promise", "calm", "--seed", "3"}, in: planted, err: "keeps cluster-settles with seed 3"},
 		"no such promise":           {args: []string{tiny, "--promise", "calms"}, err: "--promise calms: want one of no-panic, "},
 		"no time":                   {args: []string{tiny, "--for", "0s"}, err: "--for 0s: want a time such as 2m"},
 		"not enough time":           {args: []string{"-", "--for", "1ms"}, in: long, err: "--for 1ms: no run of standard input failed in this time"},

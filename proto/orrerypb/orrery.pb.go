@@ -2159,6 +2159,8 @@ type Command struct {
 	//	*Command_Ping
 	//	*Command_MarkOrphan
 	//	*Command_RerunEarly
+	//	*Command_Holds
+	//	*Command_Release
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2533,6 +2535,24 @@ func (x *Command) GetRerunEarly() *RerunEarly {
 	return nil
 }
 
+func (x *Command) GetHolds() *Holds {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Holds); ok {
+			return x.Holds
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRelease() *Release {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Release); ok {
+			return x.Release
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2662,11 +2682,19 @@ type Command_Ping struct {
 }
 
 type Command_MarkOrphan struct {
-	MarkOrphan *MarkOrphan `protobuf:"bytes,80,opt,name=mark_orphan,json=markOrphan,proto3,oneof"` // version 7, as is the following
+	MarkOrphan *MarkOrphan `protobuf:"bytes,80,opt,name=mark_orphan,json=markOrphan,proto3,oneof"` // version 7, as are the following
 }
 
 type Command_RerunEarly struct {
 	RerunEarly *RerunEarly `protobuf:"bytes,81,opt,name=rerun_early,json=rerunEarly,proto3,oneof"`
+}
+
+type Command_Holds struct {
+	Holds *Holds `protobuf:"bytes,82,opt,name=holds,proto3,oneof"`
+}
+
+type Command_Release struct {
+	Release *Release `protobuf:"bytes,83,opt,name=release,proto3,oneof"`
 }
 
 func (*Command_PutJob) isCommand_Body() {}
@@ -2734,6 +2762,10 @@ func (*Command_Ping) isCommand_Body() {}
 func (*Command_MarkOrphan) isCommand_Body() {}
 
 func (*Command_RerunEarly) isCommand_Body() {}
+
+func (*Command_Holds) isCommand_Body() {}
+
+func (*Command_Release) isCommand_Body() {}
 
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
@@ -4371,7 +4403,8 @@ type AssignItem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
 	Slots         []*SlotAssignment      `protobuf:"bytes,2,rep,name=slots,proto3" json:"slots,omitempty"`
-	Paused        bool                   `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"` // version 6: slots without members wait for one that is in a pause, however long that takes
+	Paused        bool                   `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"`                            // version 6: slots without members wait for one that is in a pause, however long that takes
+	JobVersion    uint64                 `protobuf:"varint,80,opt,name=job_version,json=jobVersion,proto3" json:"job_version,omitempty"` // version 7: that its first members were chosen for; 0: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4425,6 +4458,13 @@ func (x *AssignItem) GetPaused() bool {
 		return x.Paused
 	}
 	return false
+}
+
+func (x *AssignItem) GetJobVersion() uint64 {
+	if x != nil {
+		return x.JobVersion
+	}
+	return 0
 }
 
 type SlotAssignment struct {
@@ -4810,18 +4850,187 @@ func (x *RerunEarly) GetPassed() *StartBackfill {
 	return nil
 }
 
+// Holds lists the pauses of jobs that are in force. Only the leader computes times, so it tells the state, which keeps
+// the latest list.
+type Holds struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Holds         []*Hold                `protobuf:"bytes,1,rep,name=holds,proto3" json:"holds,omitempty"` // by name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Holds) Reset() {
+	*x = Holds{}
+	mi := &file_orrery_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Holds) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Holds) ProtoMessage() {}
+
+func (x *Holds) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Holds.ProtoReflect.Descriptor instead.
+func (*Holds) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *Holds) GetHolds() []*Hold {
+	if x != nil {
+		return x.Holds
+	}
+	return nil
+}
+
+// Hold is a pause of jobs while it is in force.
+type Hold struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pause         string                 `protobuf:"bytes,1,opt,name=pause,proto3" json:"pause,omitempty"`
+	Jobs          []string               `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"` // as in Pause, like the following two
+	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
+	Missed        uint32                 `protobuf:"varint,4,opt,name=missed,proto3" json:"missed,omitempty"`
+	LastExecution uint64                 `protobuf:"varint,5,opt,name=last_execution,json=lastExecution,proto3" json:"last_execution,omitempty"` // set by the state: the last one before it came into force
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Hold) Reset() {
+	*x = Hold{}
+	mi := &file_orrery_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Hold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Hold) ProtoMessage() {}
+
+func (x *Hold) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Hold.ProtoReflect.Descriptor instead.
+func (*Hold) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *Hold) GetPause() string {
+	if x != nil {
+		return x.Pause
+	}
+	return ""
+}
+
+func (x *Hold) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *Hold) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Hold) GetMissed() uint32 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
+func (x *Hold) GetLastExecution() uint64 {
+	if x != nil {
+		return x.LastExecution
+	}
+	return 0
+}
+
+// Release lets an execution pass wait_for, a pause and disabled.
+type Release struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Release) Reset() {
+	*x = Release{}
+	mi := &file_orrery_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Release) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Release) ProtoMessage() {}
+
+func (x *Release) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Release.ProtoReflect.Descriptor instead.
+func (*Release) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *Release) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
 // Cancel prevents further attempts of an execution.
 type Cancel struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // user, deadline, start_deadline
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`       // user, deadline, start_deadline
+	Revision      uint32                 `protobuf:"varint,80,opt,name=revision,proto3" json:"revision,omitempty"` // version 7: of the execution, when its deadline passed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4833,7 +5042,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4846,7 +5055,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -4861,6 +5070,13 @@ func (x *Cancel) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *Cancel) GetRevision() uint32 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
 }
 
 // Forget drops what retention allows.
@@ -4882,7 +5098,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4894,7 +5110,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4907,7 +5123,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -4990,7 +5206,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5002,7 +5218,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5015,7 +5231,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -5042,7 +5258,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5054,7 +5270,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5067,7 +5283,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -5086,7 +5302,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5098,7 +5314,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5111,7 +5327,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -5132,7 +5348,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5144,7 +5360,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5157,7 +5373,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -5192,7 +5408,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5204,7 +5420,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5217,7 +5433,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -5256,7 +5472,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5268,7 +5484,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5281,7 +5497,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -5330,7 +5546,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5342,7 +5558,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5355,7 +5571,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -5378,7 +5594,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5390,7 +5606,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5403,7 +5619,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PutSecret) GetName() string {
@@ -5444,7 +5660,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5456,7 +5672,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5469,7 +5685,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -5502,7 +5718,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5514,7 +5730,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5527,7 +5743,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -5613,7 +5829,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5625,7 +5841,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5638,7 +5854,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Note) GetAction() string {
@@ -5677,7 +5893,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5689,7 +5905,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5702,7 +5918,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -5755,7 +5971,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5767,7 +5983,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5780,7 +5996,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -5838,7 +6054,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5850,7 +6066,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5863,7 +6079,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -5890,7 +6106,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5902,7 +6118,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5915,7 +6131,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -5941,13 +6157,14 @@ type Answer struct {
 	Key           string                 `protobuf:"bytes,11,opt,name=key,proto3" json:"key,omitempty"`                                       // Book: of the booking
 	NoRoom        bool                   `protobuf:"varint,12,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`                  // Book: it was refused because it could not start at once
 	Tokens        []uint64               `protobuf:"varint,13,rep,packed,name=tokens,proto3" json:"tokens,omitempty"`                         // WriteToken: those that were created or revoked
+	Stale         bool                   `protobuf:"varint,80,opt,name=stale,proto3" json:"stale,omitempty"`                                  // Assign, version 7: an execution had followed an edit, and must be placed again
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5959,7 +6176,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5972,7 +6189,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Answer) GetCode() string {
@@ -6066,6 +6283,13 @@ func (x *Answer) GetTokens() []uint64 {
 	return nil
 }
 
+func (x *Answer) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
 type StateMeta struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Version           uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of Apply, raised by RaiseVersion
@@ -6095,6 +6319,7 @@ type StateMeta struct {
 	Awaiting          uint64                 `protobuf:"varint,27,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                                // version 6: the sum of that of all jobs, as is the following
 	BackfillsWaiting  uint64                 `protobuf:"varint,28,opt,name=backfills_waiting,json=backfillsWaiting,proto3" json:"backfills_waiting,omitempty"`
 	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`      // version 6
+	Held              uint64                 `protobuf:"varint,80,opt,name=held,proto3" json:"held,omitempty"`                                 // version 7: the sum of that of all jobs
 	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"` // version 7: the release with version 6 created the cluster
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -6102,7 +6327,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6114,7 +6339,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6127,7 +6352,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -6319,6 +6544,13 @@ func (x *StateMeta) GetLastToken() uint64 {
 	return 0
 }
 
+func (x *StateMeta) GetHeld() uint64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
 func (x *StateMeta) GetBeganAtSix() bool {
 	if x != nil {
 		return x.BeganAtSix
@@ -6347,7 +6579,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6359,7 +6591,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6372,7 +6604,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -6508,24 +6740,27 @@ type JobState struct {
 	PausedAfter      bool                   `protobuf:"varint,51,opt,name=paused_after,json=pausedAfter,proto3" json:"paused_after,omitempty"`                // pause_after has begun a pause, and the job has not succeeded since
 	Bookings         uint64                 `protobuf:"varint,52,opt,name=bookings,proto3" json:"bookings,omitempty"`                                         // that wait
 	BookingsDone     uint64                 `protobuf:"varint,53,opt,name=bookings_done,json=bookingsDone,proto3" json:"bookings_done,omitempty"`
-	BookedAhead      uint64                 `protobuf:"varint,54,opt,name=booked_ahead,json=bookedAhead,proto3" json:"booked_ahead,omitempty"`      // executions of bookings that wait for members
-	BookedNs         int64                  `protobuf:"varint,55,opt,name=booked_ns,json=bookedNs,proto3" json:"booked_ns,omitempty"`               // the time of the first booking that waits; 0: none
-	BookedWakeNs     int64                  `protobuf:"varint,56,opt,name=booked_wake_ns,json=bookedWakeNs,proto3" json:"booked_wake_ns,omitempty"` // when that can start or be skipped; 0: not until something changes
-	SpentNs          int64                  `protobuf:"varint,57,opt,name=spent_ns,json=spentNs,proto3" json:"spent_ns,omitempty"`                  // since when the oldest done booking has been done; 1: the job is deleted and has bookings
-	Scope            string                 `protobuf:"bytes,60,opt,name=scope,proto3" json:"scope,omitempty"`                                      // of its current version
-	PingNs           int64                  `protobuf:"varint,61,opt,name=ping_ns,json=pingNs,proto3" json:"ping_ns,omitempty"`                     // version 6, as are the following: of the latest ping that was not a repetition
-	PingDigest       uint64                 `protobuf:"varint,62,opt,name=ping_digest,json=pingDigest,proto3" json:"ping_digest,omitempty"`         // of that ping
-	StrayPingNs      int64                  `protobuf:"varint,63,opt,name=stray_ping_ns,json=strayPingNs,proto3" json:"stray_ping_ns,omitempty"`    // of the latest one that reported a new run although members run the job
-	Fired            []*FiredSpan           `protobuf:"bytes,80,rep,name=fired,proto3" json:"fired,omitempty"`                                      // version 7: contains every due time that has fired; by from_ns
-	FiredKnown       bool                   `protobuf:"varint,82,opt,name=fired_known,json=firedKnown,proto3" json:"fired_known,omitempty"`         // version 7: otherwise fired is empty, as the job was last decided under an older version
-	Early            []*FiredSpan           `protobuf:"bytes,81,rep,name=early,proto3" json:"early,omitempty"`                                      // version 7: those that were ahead again after the time stepped back; kept for a day
+	BookedAhead      uint64                 `protobuf:"varint,54,opt,name=booked_ahead,json=bookedAhead,proto3" json:"booked_ahead,omitempty"`                  // executions of bookings that wait for members
+	BookedNs         int64                  `protobuf:"varint,55,opt,name=booked_ns,json=bookedNs,proto3" json:"booked_ns,omitempty"`                           // the time of the first booking that waits; 0: none
+	BookedWakeNs     int64                  `protobuf:"varint,56,opt,name=booked_wake_ns,json=bookedWakeNs,proto3" json:"booked_wake_ns,omitempty"`             // when that can start or be skipped; 0: not until something changes
+	SpentNs          int64                  `protobuf:"varint,57,opt,name=spent_ns,json=spentNs,proto3" json:"spent_ns,omitempty"`                              // since when the oldest done booking has been done; 1: the job is deleted and has bookings
+	Scope            string                 `protobuf:"bytes,60,opt,name=scope,proto3" json:"scope,omitempty"`                                                  // of its current version
+	PingNs           int64                  `protobuf:"varint,61,opt,name=ping_ns,json=pingNs,proto3" json:"ping_ns,omitempty"`                                 // version 6, as are the following: of the latest ping that was not a repetition
+	PingDigest       uint64                 `protobuf:"varint,62,opt,name=ping_digest,json=pingDigest,proto3" json:"ping_digest,omitempty"`                     // of that ping
+	StrayPingNs      int64                  `protobuf:"varint,63,opt,name=stray_ping_ns,json=strayPingNs,proto3" json:"stray_ping_ns,omitempty"`                // of the latest one that reported a new run although members run the job
+	Fired            []*FiredSpan           `protobuf:"bytes,80,rep,name=fired,proto3" json:"fired,omitempty"`                                                  // version 7: contains every due time that has fired; by from_ns
+	FiredKnown       bool                   `protobuf:"varint,82,opt,name=fired_known,json=firedKnown,proto3" json:"fired_known,omitempty"`                     // version 7: otherwise fired is empty, as the job was last decided under an older version
+	Early            []*FiredSpan           `protobuf:"bytes,81,rep,name=early,proto3" json:"early,omitempty"`                                                  // version 7: those that were ahead again after the time stepped back; kept for a day
+	Held             uint64                 `protobuf:"varint,83,opt,name=held,proto3" json:"held,omitempty"`                                                   // version 7, as are the following: of the waiting ones, those that a pause or disabled holds
+	RecentMs         []uint32               `protobuf:"varint,84,rep,packed,name=recent_ms,json=recentMs,proto3" json:"recent_ms,omitempty"`                    // run times of its latest successful attempts, oldest first
+	PausedAfterFence uint64                 `protobuf:"varint,85,opt,name=paused_after_fence,json=pausedAfterFence,proto3" json:"paused_after_fence,omitempty"` // with paused_after: the last fence before that pause
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6537,7 +6772,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6550,7 +6785,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -6952,6 +7187,27 @@ func (x *JobState) GetEarly() []*FiredSpan {
 	return nil
 }
 
+func (x *JobState) GetHeld() uint64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *JobState) GetRecentMs() []uint32 {
+	if x != nil {
+		return x.RecentMs
+	}
+	return nil
+}
+
+func (x *JobState) GetPausedAfterFence() uint64 {
+	if x != nil {
+		return x.PausedAfterFence
+	}
+	return 0
+}
+
 // FiredSpan is the times from_ns, from_ns + step_ns, and so on up to to_ns.
 type FiredSpan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6964,7 +7220,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6976,7 +7232,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6989,7 +7245,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -7028,7 +7284,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7040,7 +7296,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7053,7 +7309,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -7116,7 +7372,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7128,7 +7384,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7141,7 +7397,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Forecast) GetJob() string {
@@ -7220,7 +7476,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7232,7 +7488,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7245,7 +7501,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -7301,7 +7557,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7313,7 +7569,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7326,7 +7582,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -7402,14 +7658,15 @@ type BackfillJob struct {
 	Failed        uint64                 `protobuf:"varint,5,opt,name=failed,proto3" json:"failed,omitempty"` // or lost
 	Cancelled     uint64                 `protobuf:"varint,6,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
 	Skipped       uint64                 `protobuf:"varint,7,opt,name=skipped,proto3" json:"skipped,omitempty"`
-	Ends          []uint32               `protobuf:"varint,8,rep,packed,name=ends,proto3" json:"ends,omitempty"` // as in JobState; only while the backfill is open
+	Ends          []uint32               `protobuf:"varint,8,rep,packed,name=ends,proto3" json:"ends,omitempty"`                                   // as in JobState; only while the backfill is open
+	FailedDates   []int32                `protobuf:"varint,80,rep,packed,name=failed_dates,json=failedDates,proto3" json:"failed_dates,omitempty"` // version 7: on which a run did not succeed, ascending
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7421,7 +7678,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7434,7 +7691,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -7493,6 +7750,13 @@ func (x *BackfillJob) GetEnds() []uint32 {
 	return nil
 }
 
+func (x *BackfillJob) GetFailedDates() []int32 {
+	if x != nil {
+		return x.FailedDates
+	}
+	return nil
+}
+
 // Spans is a histogram of durations, with four buckets per doubling.
 type Spans struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7504,7 +7768,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7516,7 +7780,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7529,7 +7793,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -7550,7 +7814,7 @@ type ExecutionRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
-	JobVersion    uint64                 `protobuf:"varint,3,opt,name=job_version,json=jobVersion,proto3" json:"job_version,omitempty"`
+	JobVersion    uint64                 `protobuf:"varint,3,opt,name=job_version,json=jobVersion,proto3" json:"job_version,omitempty"` // from version 7, it follows edits until the execution has members
 	JobName       string                 `protobuf:"bytes,4,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
 	Cause         uint32                 `protobuf:"varint,5,opt,name=cause,proto3" json:"cause,omitempty"`
 	DueNs         int64                  `protobuf:"varint,6,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"` // 0: manual or chain
@@ -7601,13 +7865,18 @@ type ExecutionRecord struct {
 	Elsewhere     bool                   `protobuf:"varint,61,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`                                                                      // pings start and end it, not a member
 	RunId         string                 `protobuf:"bytes,62,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`                                                                  // of these pings
 	TookNs        int64                  `protobuf:"varint,80,opt,name=took_ns,json=tookNs,proto3" json:"took_ns,omitempty"`                                                              // version 7: its run time by monotonic clocks, once it is closed; 0: unknown
+	Held          string                 `protobuf:"bytes,81,opt,name=held,proto3" json:"held,omitempty"`                                                                                 // version 7, as are the following: the gate.Wait that holds it, or did when it ended; "": none
+	HeldBy        string                 `protobuf:"bytes,82,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                                                               // the name of that pause
+	Forced        bool                   `protobuf:"varint,83,opt,name=forced,proto3" json:"forced,omitempty"`                                                                            // a person has released it, so nothing holds it again
+	Revision      uint32                 `protobuf:"varint,84,opt,name=revision,proto3" json:"revision,omitempty"`                                                                        // how often an edit or a hold has changed its timers
+	WasHeld       bool                   `protobuf:"varint,85,opt,name=was_held,json=wasHeld,proto3" json:"was_held,omitempty"`                                                           // a hold has delayed it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7619,7 +7888,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7632,7 +7901,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -8006,6 +8275,41 @@ func (x *ExecutionRecord) GetTookNs() int64 {
 	return 0
 }
 
+func (x *ExecutionRecord) GetHeld() string {
+	if x != nil {
+		return x.Held
+	}
+	return ""
+}
+
+func (x *ExecutionRecord) GetHeldBy() string {
+	if x != nil {
+		return x.HeldBy
+	}
+	return ""
+}
+
+func (x *ExecutionRecord) GetForced() bool {
+	if x != nil {
+		return x.Forced
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetRevision() uint32 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ExecutionRecord) GetWasHeld() bool {
+	if x != nil {
+		return x.WasHeld
+	}
+	return false
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8020,7 +8324,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8032,7 +8336,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8045,7 +8349,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -8099,7 +8403,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8111,7 +8415,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8124,7 +8428,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Parent) GetJob() string {
@@ -8195,7 +8499,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8207,7 +8511,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8220,7 +8524,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -8317,7 +8621,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8329,7 +8633,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8342,7 +8646,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -8424,7 +8728,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8436,7 +8740,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8449,7 +8753,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -8518,7 +8822,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8530,7 +8834,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8543,7 +8847,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -8608,7 +8912,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8620,7 +8924,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8633,7 +8937,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -8698,7 +9002,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8710,7 +9014,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8723,7 +9027,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -8850,7 +9154,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8862,7 +9166,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8875,7 +9179,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -8914,7 +9218,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8926,7 +9230,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8939,7 +9243,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -9004,7 +9308,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9016,7 +9320,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9029,7 +9333,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -9129,7 +9433,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9141,7 +9445,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9154,7 +9458,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Booking) GetKey() string {
@@ -9248,7 +9552,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9260,7 +9564,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9273,7 +9577,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -9324,7 +9628,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9336,7 +9640,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9349,7 +9653,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -9400,7 +9704,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9412,7 +9716,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9425,7 +9729,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -9512,7 +9816,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9524,7 +9828,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9537,7 +9841,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -9573,7 +9877,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9585,7 +9889,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9598,7 +9902,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -9625,7 +9929,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9637,7 +9941,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9650,7 +9954,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -9707,7 +10011,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9719,7 +10023,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9732,7 +10036,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -9961,7 +10265,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9973,7 +10277,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9986,7 +10290,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -10067,13 +10371,15 @@ type Heartbeat struct {
 	RunAs         string                 `protobuf:"bytes,60,opt,name=run_as,json=runAs,proto3" json:"run_as,omitempty"`                                                                                                   // as configured
 	AcceptsOffers bool                   `protobuf:"varint,80,opt,name=accepts_offers,json=acceptsOffers,proto3" json:"accepts_offers,omitempty"`                                                                          // it answers OfferAttempts
 	Lineage       []uint64               `protobuf:"varint,81,rep,packed,name=lineage,proto3" json:"lineage,omitempty"`                                                                                                    // with inventory: the latest incarnations that ran on its machine, and this one; none: not reported
+	Lags          bool                   `protobuf:"varint,82,opt,name=lags,proto3" json:"lags,omitempty"`                                                                                                                 // its timers fire late, as on an overloaded machine
+	RoundTripNs   int64                  `protobuf:"varint,83,opt,name=round_trip_ns,json=roundTripNs,proto3" json:"round_trip_ns,omitempty"`                                                                              // from granted_ns until that grant arrived; 0: not reported
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10085,7 +10391,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10098,7 +10404,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -10269,6 +10575,20 @@ func (x *Heartbeat) GetLineage() []uint64 {
 	return nil
 }
 
+func (x *Heartbeat) GetLags() bool {
+	if x != nil {
+		return x.Lags
+	}
+	return false
+}
+
+func (x *Heartbeat) GetRoundTripNs() int64 {
+	if x != nil {
+		return x.RoundTripNs
+	}
+	return 0
+}
+
 // HeldAttempt is an attempt that a member knows of: running, or ended and not yet
 // acknowledged.
 type HeldAttempt struct {
@@ -10281,7 +10601,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10293,7 +10613,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10306,7 +10626,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -10345,7 +10665,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10357,7 +10677,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10370,7 +10690,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -10462,7 +10782,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10474,7 +10794,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10487,7 +10807,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -10517,7 +10837,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10529,7 +10849,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10542,7 +10862,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *AskHash) GetMember() string {
@@ -10587,7 +10907,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10599,7 +10919,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10612,7 +10932,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -10667,7 +10987,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10679,7 +10999,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10692,7 +11012,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -10762,7 +11082,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10774,7 +11094,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10787,7 +11107,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -10816,7 +11136,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10828,7 +11148,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10841,7 +11161,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -10869,7 +11189,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10881,7 +11201,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10894,7 +11214,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -10924,7 +11244,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10936,7 +11256,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10949,7 +11269,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -10987,7 +11307,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10999,7 +11319,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11012,7 +11332,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -11079,7 +11399,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11091,7 +11411,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11104,7 +11424,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -11287,7 +11607,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11299,7 +11619,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11312,7 +11632,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Confinement) GetScope() string {
@@ -11349,7 +11669,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11361,7 +11681,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11374,7 +11694,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -11420,7 +11740,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11432,7 +11752,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11445,7 +11765,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -11496,7 +11816,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11508,7 +11828,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11521,7 +11841,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -11565,7 +11885,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11577,7 +11897,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11590,7 +11910,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -11627,7 +11947,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11639,7 +11959,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11652,7 +11972,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -11693,7 +12013,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11705,7 +12025,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11718,7 +12038,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -11745,7 +12065,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11757,7 +12077,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11770,7 +12090,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -11826,7 +12146,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11838,7 +12158,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11851,7 +12171,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -11928,6 +12248,7 @@ type Request struct {
 	//	*Request_Identify
 	//	*Request_Ping
 	//	*Request_RerunEarly
+	//	*Request_Release
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11935,7 +12256,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11947,7 +12268,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11960,7 +12281,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Request) GetRequestId() string {
@@ -12392,6 +12713,15 @@ func (x *Request) GetRerunEarly() *JobRequest {
 	return nil
 }
 
+func (x *Request) GetRelease() *Release {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Release); ok {
+			return x.Release
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -12570,6 +12900,10 @@ type Request_RerunEarly struct {
 	RerunEarly *JobRequest `protobuf:"bytes,80,opt,name=rerun_early,json=rerunEarly,proto3,oneof"`
 }
 
+type Request_Release struct {
+	Release *Release `protobuf:"bytes,81,opt,name=release,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -12656,6 +12990,8 @@ func (*Request_Ping) isRequest_Body() {}
 
 func (*Request_RerunEarly) isRequest_Body() {}
 
+func (*Request_Release) isRequest_Body() {}
+
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12667,7 +13003,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12679,7 +13015,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12692,7 +13028,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -12721,7 +13057,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12733,7 +13069,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12746,7 +13082,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -12775,7 +13111,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12787,7 +13123,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12800,7 +13136,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -12836,7 +13172,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12848,7 +13184,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12861,7 +13197,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -12890,7 +13226,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12902,7 +13238,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12915,7 +13251,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -12956,7 +13292,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12968,7 +13304,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12981,7 +13317,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *JobRequest) GetName() string {
@@ -13012,7 +13348,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13024,7 +13360,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13037,7 +13373,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -13079,7 +13415,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13091,7 +13427,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13104,7 +13440,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RunRequest) GetName() string {
@@ -13137,7 +13473,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13149,7 +13485,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13162,7 +13498,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -13183,7 +13519,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13195,7 +13531,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13208,7 +13544,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -13240,14 +13576,16 @@ type StartBackfillRequest struct {
 	ToDate        int32                  `protobuf:"varint,3,opt,name=to_date,json=toDate,proto3" json:"to_date,omitempty"`
 	Parallel      uint32                 `protobuf:"varint,4,opt,name=parallel,proto3" json:"parallel,omitempty"` // runs of each job at a time; 0 is 1
 	LatestFirst   bool                   `protobuf:"varint,5,opt,name=latest_first,json=latestFirst,proto3" json:"latest_first,omitempty"`
-	Values        *Values                `protobuf:"bytes,6,opt,name=values,proto3" json:"values,omitempty"` // each job gets those that it declares
+	Values        *Values                `protobuf:"bytes,6,opt,name=values,proto3" json:"values,omitempty"`                                        // each job gets those that it declares
+	Dates         []int32                `protobuf:"varint,80,rep,packed,name=dates,proto3" json:"dates,omitempty"`                                 // version 7, as is the following: only these dates of the range, ascending; none: all
+	StopOnFailure bool                   `protobuf:"varint,81,opt,name=stop_on_failure,json=stopOnFailure,proto3" json:"stop_on_failure,omitempty"` // the first run that fails or is lost cancels those that have not started
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13259,7 +13597,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13272,7 +13610,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -13317,6 +13655,20 @@ func (x *StartBackfillRequest) GetValues() *Values {
 	return nil
 }
 
+func (x *StartBackfillRequest) GetDates() []int32 {
+	if x != nil {
+		return x.Dates
+	}
+	return nil
+}
+
+func (x *StartBackfillRequest) GetStopOnFailure() bool {
+	if x != nil {
+		return x.StopOnFailure
+	}
+	return false
+}
+
 // ListBackfillsRequest asks for backfills, newest first.
 type ListBackfillsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13329,7 +13681,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13341,7 +13693,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13354,7 +13706,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -13391,7 +13743,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13403,7 +13755,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13416,7 +13768,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -13449,7 +13801,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13461,7 +13813,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13474,7 +13826,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -13495,7 +13847,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13507,7 +13859,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13520,7 +13872,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -13548,7 +13900,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13560,7 +13912,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13573,7 +13925,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -13607,7 +13959,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13619,7 +13971,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13632,7 +13984,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -13660,7 +14012,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13672,7 +14024,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13685,7 +14037,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -13728,7 +14080,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13740,7 +14092,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13753,7 +14105,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -13888,7 +14240,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13900,7 +14252,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13913,7 +14265,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -13948,7 +14300,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13960,7 +14312,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13973,7 +14325,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -14002,7 +14354,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14014,7 +14366,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14027,7 +14379,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -14076,7 +14428,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14088,7 +14440,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14101,7 +14453,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -14234,7 +14586,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14246,7 +14598,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14259,7 +14611,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -14297,7 +14649,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14309,7 +14661,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14322,7 +14674,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -14362,23 +14714,26 @@ func (x *ListNamedRequest) GetAfter() string {
 
 // BookRequest asks for one run of a job, once for each key.
 type BookRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`               // that the job must have; 0: any
-	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                // "": the request id
-	AtNs          int64                  `protobuf:"varint,4,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // 0: now
-	Values        *Values                `protobuf:"bytes,5,opt,name=values,proto3" json:"values,omitempty"`
-	Source        string                 `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`                         // what asks for it, such as a path or a topic; "": a user
-	Member        string                 `protobuf:"bytes,7,opt,name=member,proto3" json:"member,omitempty"`                         // where it runs; "": anywhere
-	Unchecked     bool                   `protobuf:"varint,8,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                  // nobody can be told that the values do not fit, so the run fails instead
-	NeedsRoom     bool                   `protobuf:"varint,9,opt,name=needs_room,json=needsRoom,proto3" json:"needs_room,omitempty"` // store nothing unless it starts at once
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Uid       uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`               // that the job must have; 0: any
+	Key       string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                // "": the request id
+	AtNs      int64                  `protobuf:"varint,4,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // 0: now
+	Values    *Values                `protobuf:"bytes,5,opt,name=values,proto3" json:"values,omitempty"`
+	Source    string                 `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`                         // what asks for it, such as a path or a topic; "": a user
+	Member    string                 `protobuf:"bytes,7,opt,name=member,proto3" json:"member,omitempty"`                         // where it runs; "": anywhere
+	Unchecked bool                   `protobuf:"varint,8,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                  // nobody can be told that the values do not fit, so the run fails instead
+	NeedsRoom bool                   `protobuf:"varint,9,opt,name=needs_room,json=needsRoom,proto3" json:"needs_room,omitempty"` // store nothing unless it starts at once
+	// Version 7: the key that the same file had before an edit of the job's targets. If this member has booked that one,
+	// nothing is stored.
+	OtherKey      string `protobuf:"bytes,80,opt,name=other_key,json=otherKey,proto3" json:"other_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14390,7 +14745,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14403,7 +14758,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *BookRequest) GetName() string {
@@ -14469,6 +14824,13 @@ func (x *BookRequest) GetNeedsRoom() bool {
 	return false
 }
 
+func (x *BookRequest) GetOtherKey() string {
+	if x != nil {
+		return x.OtherKey
+	}
+	return ""
+}
+
 // PingRequest reports on a run of a job elsewhere.
 type PingRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -14490,7 +14852,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14502,7 +14864,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14515,7 +14877,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *PingRequest) GetName() string {
@@ -14632,7 +14994,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14644,7 +15006,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14657,7 +15019,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -14721,7 +15083,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14733,7 +15095,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14746,7 +15108,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -14787,7 +15149,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14799,7 +15161,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14812,7 +15174,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -14881,7 +15243,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14893,7 +15255,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14906,7 +15268,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -14960,7 +15322,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14972,7 +15334,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14985,7 +15347,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -15205,7 +15567,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15217,7 +15579,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15230,7 +15592,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -15280,7 +15642,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15292,7 +15654,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15305,7 +15667,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -15345,7 +15707,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15357,7 +15719,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15370,7 +15732,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *Run) GetId() uint64 {
@@ -15437,6 +15799,7 @@ type Count struct {
 	Awaiting      uint64                 `protobuf:"varint,11,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                   // that wait for other jobs
 	Backfills     uint64                 `protobuf:"varint,12,opt,name=backfills,proto3" json:"backfills,omitempty"`                 // that wait for their turn in a backfill
 	Bookings      uint64                 `protobuf:"varint,20,opt,name=bookings,proto3" json:"bookings,omitempty"`                   // waiting, running or done
+	Paused        uint64                 `protobuf:"varint,81,opt,name=paused,proto3" json:"paused,omitempty"`                       // that a pause or disabled holds
 	Orphaned      []uint64               `protobuf:"varint,80,rep,packed,name=orphaned,proto3" json:"orphaned,omitempty"`            // executions with an orphaned attempt; the first hundred
 	BothSides     []string               `protobuf:"bytes,60,rep,name=both_sides,json=bothSides,proto3" json:"both_sides,omitempty"` // jobs that members run, and that were pinged within a day; the first hundred
 	unknownFields protoimpl.UnknownFields
@@ -15445,7 +15808,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15457,7 +15820,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15470,7 +15833,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -15564,6 +15927,13 @@ func (x *Count) GetBookings() uint64 {
 	return 0
 }
 
+func (x *Count) GetPaused() uint64 {
+	if x != nil {
+		return x.Paused
+	}
+	return 0
+}
+
 func (x *Count) GetOrphaned() []uint64 {
 	if x != nil {
 		return x.Orphaned
@@ -15589,7 +15959,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15601,7 +15971,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15614,7 +15984,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -15648,7 +16018,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15660,7 +16030,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15673,7 +16043,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *SecretView) GetName() string {
@@ -15750,7 +16120,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15762,7 +16132,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15775,7 +16145,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -15853,7 +16223,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15865,7 +16235,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15878,7 +16248,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -15923,7 +16293,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15935,7 +16305,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15948,7 +16318,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -15999,7 +16369,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16011,7 +16381,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16024,7 +16394,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -16067,7 +16437,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16079,7 +16449,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16092,7 +16462,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -16365,7 +16735,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xfb\x0e\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xd5\x0f\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -16415,7 +16785,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\vmark_orphan\x18P \x01(\v2\x15.orrery.v1.MarkOrphanH\x00R\n" +
 	"markOrphan\x128\n" +
 	"\vrerun_early\x18Q \x01(\v2\x15.orrery.v1.RerunEarlyH\x00R\n" +
-	"rerunEarlyB\x06\n" +
+	"rerunEarly\x12(\n" +
+	"\x05holds\x18R \x01(\v2\x10.orrery.v1.HoldsH\x00R\x05holds\x12.\n" +
+	"\arelease\x18S \x01(\v2\x12.orrery.v1.ReleaseH\x00R\areleaseB\x06\n" +
 	"\x04body\"\xb0\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -16533,12 +16905,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06parent\x18\x01 \x01(\x04R\x06parent\x12\x14\n" +
 	"\x05child\x18\x02 \x01(\x04R\x05child\"5\n" +
 	"\x06Assign\x12+\n" +
-	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.AssignItemR\x05items\"s\n" +
+	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.AssignItemR\x05items\"\x94\x01\n" +
 	"\n" +
 	"AssignItem\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12/\n" +
 	"\x05slots\x18\x02 \x03(\v2\x19.orrery.v1.SlotAssignmentR\x05slots\x12\x16\n" +
-	"\x06paused\x18\x03 \x01(\bR\x06paused\"Z\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\x12\x1f\n" +
+	"\vjob_version\x18P \x01(\x04R\n" +
+	"jobVersion\"Z\n" +
 	"\x0eSlotAssignment\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\f\n" +
 	"\x01n\x18\x02 \x01(\rR\x01n\x12&\n" +
@@ -16564,10 +16938,21 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x04base\x18\x02 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12\x17\n" +
 	"\anext_ns\x18\x03 \x01(\x03R\x06nextNs\x120\n" +
-	"\x06passed\x18\x04 \x01(\v2\x18.orrery.v1.StartBackfillR\x06passed\">\n" +
+	"\x06passed\x18\x04 \x01(\v2\x18.orrery.v1.StartBackfillR\x06passed\".\n" +
+	"\x05Holds\x12%\n" +
+	"\x05holds\x18\x01 \x03(\v2\x0f.orrery.v1.HoldR\x05holds\"\x85\x01\n" +
+	"\x04Hold\x12\x14\n" +
+	"\x05pause\x18\x01 \x01(\tR\x05pause\x12\x12\n" +
+	"\x04jobs\x18\x02 \x03(\tR\x04jobs\x12\x14\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x16\n" +
+	"\x06missed\x18\x04 \x01(\rR\x06missed\x12%\n" +
+	"\x0elast_execution\x18\x05 \x01(\x04R\rlastExecution\"'\n" +
+	"\aRelease\x12\x1c\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\"Z\n" +
 	"\x06Cancel\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x8d\x03\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
+	"\brevision\x18P \x01(\rR\brevision\"\x8d\x03\n" +
 	"\x06Forget\x12(\n" +
 	"\x10closed_before_ns\x18\x01 \x01(\x03R\x0eclosedBeforeNs\x12*\n" +
 	"\x11history_max_bytes\x18\x02 \x01(\x03R\x0fhistoryMaxBytes\x12,\n" +
@@ -16643,7 +17028,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05by_ns\x18\x01 \x01(\x03R\x04byNs\x12\x1b\n" +
 	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"-\n" +
 	"\aDrained\x12\"\n" +
-	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\xba\x02\n" +
+	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\xd0\x02\n" +
 	"\x06Answer\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x10\n" +
@@ -16658,7 +17043,8 @@ const file_orrery_proto_rawDesc = "" +
 	" \x01(\fR\x04memo\x12\x10\n" +
 	"\x03key\x18\v \x01(\tR\x03key\x12\x17\n" +
 	"\ano_room\x18\f \x01(\bR\x06noRoom\x12\x16\n" +
-	"\x06tokens\x18\r \x03(\x04R\x06tokens\"\xcf\a\n" +
+	"\x06tokens\x18\r \x03(\x04R\x06tokens\x12\x14\n" +
+	"\x05stale\x18P \x01(\bR\x05stale\"\xe3\a\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -16691,7 +17077,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\bawaiting\x18\x1b \x01(\x04R\bawaiting\x12+\n" +
 	"\x11backfills_waiting\x18\x1c \x01(\x04R\x10backfillsWaiting\x12\x1d\n" +
 	"\n" +
-	"last_token\x18\x1e \x01(\x04R\tlastToken\x12 \n" +
+	"last_token\x18\x1e \x01(\x04R\tlastToken\x12\x12\n" +
+	"\x04held\x18P \x01(\x04R\x04held\x12 \n" +
 	"\fbegan_at_six\x18_ \x01(\bR\n" +
 	"beganAtSix\"\xf8\x02\n" +
 	"\tJobRecord\x12\x10\n" +
@@ -16710,7 +17097,7 @@ const file_orrery_proto_rawDesc = "" +
 	" \x03(\x03R\x0ftriggersSinceNs\x12!\n" +
 	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\x12\x1f\n" +
 	"\vlegacy_kept\x18` \x01(\bR\n" +
-	"legacyKept\"\x8b\x0e\n" +
+	"legacyKept\"\xea\x0e\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -16776,7 +17163,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05fired\x18P \x03(\v2\x14.orrery.v1.FiredSpanR\x05fired\x12\x1f\n" +
 	"\vfired_known\x18R \x01(\bR\n" +
 	"firedKnown\x12*\n" +
-	"\x05early\x18Q \x03(\v2\x14.orrery.v1.FiredSpanR\x05early\"R\n" +
+	"\x05early\x18Q \x03(\v2\x14.orrery.v1.FiredSpanR\x05early\x12\x12\n" +
+	"\x04held\x18S \x01(\x04R\x04held\x12\x1b\n" +
+	"\trecent_ms\x18T \x03(\rR\brecentMs\x12,\n" +
+	"\x12paused_after_fence\x18U \x01(\x04R\x10pausedAfterFence\"R\n" +
 	"\tFiredSpan\x12\x17\n" +
 	"\afrom_ns\x18\x01 \x01(\x03R\x06fromNs\x12\x13\n" +
 	"\x05to_ns\x18\x02 \x01(\x03R\x04toNs\x12\x17\n" +
@@ -16817,7 +17207,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"created_ns\x18\a \x01(\x03R\tcreatedNs\x12\x1b\n" +
 	"\tclosed_ns\x18\b \x01(\x03R\bclosedNs\x12)\n" +
-	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xcb\x01\n" +
+	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xee\x01\n" +
 	"\vBackfillJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -16826,10 +17216,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06failed\x18\x05 \x01(\x04R\x06failed\x12\x1c\n" +
 	"\tcancelled\x18\x06 \x01(\x04R\tcancelled\x12\x18\n" +
 	"\askipped\x18\a \x01(\x04R\askipped\x12\x12\n" +
-	"\x04ends\x18\b \x03(\rR\x04ends\"5\n" +
+	"\x04ends\x18\b \x03(\rR\x04ends\x12!\n" +
+	"\ffailed_dates\x18P \x03(\x05R\vfailedDates\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xd1\r\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xcd\x0e\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -16892,7 +17283,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18< \x01(\tR\x05scope\x12\x1c\n" +
 	"\telsewhere\x18= \x01(\bR\telsewhere\x12\x15\n" +
 	"\x06run_id\x18> \x01(\tR\x05runId\x12\x17\n" +
-	"\atook_ns\x18P \x01(\x03R\x06tookNs\x1aM\n" +
+	"\atook_ns\x18P \x01(\x03R\x06tookNs\x12\x12\n" +
+	"\x04held\x18Q \x01(\tR\x04held\x12\x17\n" +
+	"\aheld_by\x18R \x01(\tR\x06heldBy\x12\x16\n" +
+	"\x06forced\x18S \x01(\bR\x06forced\x12\x1a\n" +
+	"\brevision\x18T \x01(\rR\brevision\x12\x19\n" +
+	"\bwas_held\x18U \x01(\bR\awasHeld\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -17101,7 +17497,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\x85\a\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\xbd\a\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -17128,7 +17524,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0ewatch_problems\x18\x15 \x03(\v2'.orrery.v1.Heartbeat.WatchProblemsEntryR\rwatchProblems\x12\x15\n" +
 	"\x06run_as\x18< \x01(\tR\x05runAs\x12%\n" +
 	"\x0eaccepts_offers\x18P \x01(\bR\racceptsOffers\x12\x18\n" +
-	"\alineage\x18Q \x03(\x04R\alineage\x1a<\n" +
+	"\alineage\x18Q \x03(\x04R\alineage\x12\x12\n" +
+	"\x04lags\x18R \x01(\bR\x04lags\x12\"\n" +
+	"\rround_trip_ns\x18S \x01(\x03R\vroundTripNs\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a@\n" +
@@ -17283,7 +17681,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xeb\x14\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x9b\x15\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -17344,7 +17742,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\bidentify\x185 \x01(\v2\x1a.orrery.v1.IdentifyRequestH\x00R\bidentify\x12,\n" +
 	"\x04ping\x18< \x01(\v2\x16.orrery.v1.PingRequestH\x00R\x04ping\x128\n" +
 	"\vrerun_early\x18P \x01(\v2\x15.orrery.v1.JobRequestH\x00R\n" +
-	"rerunEarlyB\x06\n" +
+	"rerunEarly\x12.\n" +
+	"\arelease\x18Q \x01(\v2\x12.orrery.v1.ReleaseH\x00R\areleaseB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -17390,14 +17789,16 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fBackfillRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\afrom_ns\x18\x02 \x01(\x03R\x06fromNs\x12\x13\n" +
-	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\xcc\x01\n" +
+	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\x8a\x02\n" +
 	"\x14StartBackfillRequest\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x1b\n" +
 	"\tfrom_date\x18\x02 \x01(\x05R\bfromDate\x12\x17\n" +
 	"\ato_date\x18\x03 \x01(\x05R\x06toDate\x12\x1a\n" +
 	"\bparallel\x18\x04 \x01(\rR\bparallel\x12!\n" +
 	"\flatest_first\x18\x05 \x01(\bR\vlatestFirst\x12)\n" +
-	"\x06values\x18\x06 \x01(\v2\x11.orrery.v1.ValuesR\x06values\"X\n" +
+	"\x06values\x18\x06 \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x14\n" +
+	"\x05dates\x18P \x03(\x05R\x05dates\x12&\n" +
+	"\x0fstop_on_failure\x18Q \x01(\bR\rstopOnFailure\"X\n" +
 	"\x14ListBackfillsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -17511,7 +17912,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06former\x18\x04 \x01(\bR\x06former\x12\x14\n" +
-	"\x05after\x18\x05 \x01(\tR\x05after\"\xf2\x01\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\"\x8f\x02\n" +
 	"\vBookRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x10\n" +
@@ -17522,7 +17923,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06member\x18\a \x01(\tR\x06member\x12\x1c\n" +
 	"\tunchecked\x18\b \x01(\bR\tunchecked\x12\x1d\n" +
 	"\n" +
-	"needs_room\x18\t \x01(\bR\tneedsRoom\"\xf4\x01\n" +
+	"needs_room\x18\t \x01(\bR\tneedsRoom\x12\x1b\n" +
+	"\tother_key\x18P \x01(\tR\botherKey\"\xf4\x01\n" +
 	"\vPingRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tuuid_hash\x18\x02 \x01(\tR\buuidHash\x12\x16\n" +
@@ -17617,7 +18019,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"started_ns\x18\x05 \x01(\x03R\tstartedNs\x12\x1b\n" +
 	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\x12\x17\n" +
-	"\atook_ns\x18P \x01(\x03R\x06tookNs\"\x9e\x03\n" +
+	"\atook_ns\x18P \x01(\x03R\x06tookNs\"\xb6\x03\n" +
 	"\x05Count\x12\x12\n" +
 	"\x04jobs\x18\x01 \x01(\x04R\x04jobs\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\x04R\bdisabled\x12\x18\n" +
@@ -17633,7 +18035,8 @@ const file_orrery_proto_rawDesc = "" +
 	" \x03(\x04R\bfailures\x12\x1a\n" +
 	"\bawaiting\x18\v \x01(\x04R\bawaiting\x12\x1c\n" +
 	"\tbackfills\x18\f \x01(\x04R\tbackfills\x12\x1a\n" +
-	"\bbookings\x18\x14 \x01(\x04R\bbookings\x12\x1a\n" +
+	"\bbookings\x18\x14 \x01(\x04R\bbookings\x12\x16\n" +
+	"\x06paused\x18Q \x01(\x04R\x06paused\x12\x1a\n" +
 	"\borphaned\x18P \x03(\x04R\borphaned\x12\x1d\n" +
 	"\n" +
 	"both_sides\x18< \x03(\tR\tbothSides\"4\n" +
@@ -17694,7 +18097,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 200)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 203)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Param)(nil),                 // 1: orrery.v1.Param
@@ -17751,181 +18154,184 @@ var file_orrery_proto_goTypes = []any{
 	(*LostItem)(nil),              // 52: orrery.v1.LostItem
 	(*MarkOrphan)(nil),            // 53: orrery.v1.MarkOrphan
 	(*RerunEarly)(nil),            // 54: orrery.v1.RerunEarly
-	(*Cancel)(nil),                // 55: orrery.v1.Cancel
-	(*Forget)(nil),                // 56: orrery.v1.Forget
-	(*ExpiredJob)(nil),            // 57: orrery.v1.ExpiredJob
-	(*Slow)(nil),                  // 58: orrery.v1.Slow
-	(*SetClusterConfig)(nil),      // 59: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),             // 60: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),          // 61: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),          // 62: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),          // 63: orrery.v1.ClearHistory
-	(*PutSecret)(nil),             // 64: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),          // 65: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),            // 66: orrery.v1.WriteToken
-	(*Note)(nil),                  // 67: orrery.v1.Note
-	(*MoveDue)(nil),               // 68: orrery.v1.MoveDue
-	(*MovedDue)(nil),              // 69: orrery.v1.MovedDue
-	(*SetClock)(nil),              // 70: orrery.v1.SetClock
-	(*Drained)(nil),               // 71: orrery.v1.Drained
-	(*Answer)(nil),                // 72: orrery.v1.Answer
-	(*StateMeta)(nil),             // 73: orrery.v1.StateMeta
-	(*JobRecord)(nil),             // 74: orrery.v1.JobRecord
-	(*JobState)(nil),              // 75: orrery.v1.JobState
-	(*FiredSpan)(nil),             // 76: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),           // 77: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 78: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 79: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 80: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 81: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 82: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 83: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 84: orrery.v1.Watch
-	(*Parent)(nil),                // 85: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 86: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 87: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 88: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 89: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 90: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 91: orrery.v1.Notification
-	(*DayCount)(nil),              // 92: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 93: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),           // 94: orrery.v1.TokenRecord
-	(*Booking)(nil),               // 95: orrery.v1.Booking
-	(*NamedRecord)(nil),           // 96: orrery.v1.NamedRecord
-	(*Catalog)(nil),               // 97: orrery.v1.Catalog
-	(*AuditRecord)(nil),           // 98: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 99: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 100: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 101: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 102: orrery.v1.Event
-	(*Envelope)(nil),              // 103: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 104: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 105: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 106: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),               // 107: orrery.v1.Watches
-	(*AskHash)(nil),               // 108: orrery.v1.AskHash
-	(*HashKnown)(nil),             // 109: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),        // 110: orrery.v1.WatchedTrigger
-	(*NotLeader)(nil),             // 111: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 112: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 113: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),         // 114: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),         // 115: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),            // 116: orrery.v1.RunAttempt
-	(*Confinement)(nil),           // 117: orrery.v1.Confinement
-	(*AttemptStarted)(nil),        // 118: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 119: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 120: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 121: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 122: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 123: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 124: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 125: orrery.v1.ClientReply
-	(*Request)(nil),               // 126: orrery.v1.Request
-	(*ListTokensRequest)(nil),     // 127: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),       // 128: orrery.v1.IdentifyRequest
-	(*WriteJobsRequest)(nil),      // 129: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 130: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 131: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 132: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 133: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 134: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 135: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 136: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 137: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 138: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 139: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 140: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 141: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 142: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 143: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 144: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 145: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 146: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 147: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 148: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 149: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 150: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 151: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),           // 152: orrery.v1.BookRequest
-	(*PingRequest)(nil),           // 153: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),   // 154: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),    // 155: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),      // 156: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 157: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 158: orrery.v1.Response
-	(*JobRuns)(nil),               // 159: orrery.v1.JobRuns
-	(*Streak)(nil),                // 160: orrery.v1.Streak
-	(*Run)(nil),                   // 161: orrery.v1.Run
-	(*Count)(nil),                 // 162: orrery.v1.Count
-	(*ReadyJob)(nil),              // 163: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 164: orrery.v1.SecretView
-	(*ResourceUse)(nil),           // 165: orrery.v1.ResourceUse
-	(*ResourceUser)(nil),          // 166: orrery.v1.ResourceUser
-	(*NamedView)(nil),             // 167: orrery.v1.NamedView
-	(*JobView)(nil),               // 168: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 169: orrery.v1.NotedAttempt
-	nil,                           // 170: orrery.v1.Job.TagsEntry
-	nil,                           // 171: orrery.v1.Job.MetadataEntry
-	nil,                           // 172: orrery.v1.Job.LabelsEntry
-	nil,                           // 173: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 174: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 175: orrery.v1.Job.ParamsEntry
-	nil,                           // 176: orrery.v1.Job.UsesEntry
-	nil,                           // 177: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 178: orrery.v1.Values.PlainEntry
-	nil,                           // 179: orrery.v1.Values.SealedEntry
-	nil,                           // 180: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 181: orrery.v1.Processor.ConfigEntry
-	nil,                           // 182: orrery.v1.Scope.MembersEntry
-	nil,                           // 183: orrery.v1.Pause.MembersEntry
-	nil,                           // 184: orrery.v1.Result.ResultsEntry
-	nil,                           // 185: orrery.v1.Repair.ResultsEntry
-	nil,                           // 186: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 187: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 188: orrery.v1.Parent.ResultsEntry
-	nil,                           // 189: orrery.v1.Notification.SecretsEntry
-	nil,                           // 190: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                           // 191: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                           // 192: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                           // 193: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                           // 194: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 195: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 196: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 197: orrery.v1.Confinement.MembersEntry
-	nil,                           // 198: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 199: orrery.v1.ListJobsRequest.LabelsEntry
+	(*Holds)(nil),                 // 55: orrery.v1.Holds
+	(*Hold)(nil),                  // 56: orrery.v1.Hold
+	(*Release)(nil),               // 57: orrery.v1.Release
+	(*Cancel)(nil),                // 58: orrery.v1.Cancel
+	(*Forget)(nil),                // 59: orrery.v1.Forget
+	(*ExpiredJob)(nil),            // 60: orrery.v1.ExpiredJob
+	(*Slow)(nil),                  // 61: orrery.v1.Slow
+	(*SetClusterConfig)(nil),      // 62: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),             // 63: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),          // 64: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),          // 65: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),          // 66: orrery.v1.ClearHistory
+	(*PutSecret)(nil),             // 67: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),          // 68: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),            // 69: orrery.v1.WriteToken
+	(*Note)(nil),                  // 70: orrery.v1.Note
+	(*MoveDue)(nil),               // 71: orrery.v1.MoveDue
+	(*MovedDue)(nil),              // 72: orrery.v1.MovedDue
+	(*SetClock)(nil),              // 73: orrery.v1.SetClock
+	(*Drained)(nil),               // 74: orrery.v1.Drained
+	(*Answer)(nil),                // 75: orrery.v1.Answer
+	(*StateMeta)(nil),             // 76: orrery.v1.StateMeta
+	(*JobRecord)(nil),             // 77: orrery.v1.JobRecord
+	(*JobState)(nil),              // 78: orrery.v1.JobState
+	(*FiredSpan)(nil),             // 79: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),           // 80: orrery.v1.FinishCheck
+	(*Forecast)(nil),              // 81: orrery.v1.Forecast
+	(*ForecastStep)(nil),          // 82: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),        // 83: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),           // 84: orrery.v1.BackfillJob
+	(*Spans)(nil),                 // 85: orrery.v1.Spans
+	(*ExecutionRecord)(nil),       // 86: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                 // 87: orrery.v1.Watch
+	(*Parent)(nil),                // 88: orrery.v1.Parent
+	(*SlotRecord)(nil),            // 89: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),         // 90: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),             // 91: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),            // 92: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),         // 93: orrery.v1.RequestRecord
+	(*Notification)(nil),          // 94: orrery.v1.Notification
+	(*DayCount)(nil),              // 95: orrery.v1.DayCount
+	(*SecretRecord)(nil),          // 96: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),           // 97: orrery.v1.TokenRecord
+	(*Booking)(nil),               // 98: orrery.v1.Booking
+	(*NamedRecord)(nil),           // 99: orrery.v1.NamedRecord
+	(*Catalog)(nil),               // 100: orrery.v1.Catalog
+	(*AuditRecord)(nil),           // 101: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),        // 102: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),         // 103: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),       // 104: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                 // 105: orrery.v1.Event
+	(*Envelope)(nil),              // 106: orrery.v1.Envelope
+	(*Heartbeat)(nil),             // 107: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),           // 108: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),      // 109: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),               // 110: orrery.v1.Watches
+	(*AskHash)(nil),               // 111: orrery.v1.AskHash
+	(*HashKnown)(nil),             // 112: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),        // 113: orrery.v1.WatchedTrigger
+	(*NotLeader)(nil),             // 114: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 115: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 116: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),         // 117: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),         // 118: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),            // 119: orrery.v1.RunAttempt
+	(*Confinement)(nil),           // 120: orrery.v1.Confinement
+	(*AttemptStarted)(nil),        // 121: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 122: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 123: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 124: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 125: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 126: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 127: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 128: orrery.v1.ClientReply
+	(*Request)(nil),               // 129: orrery.v1.Request
+	(*ListTokensRequest)(nil),     // 130: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),       // 131: orrery.v1.IdentifyRequest
+	(*WriteJobsRequest)(nil),      // 132: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 133: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 134: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 135: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 136: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 137: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 138: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 139: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 140: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 141: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 142: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 143: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 144: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 145: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 146: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 147: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 148: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 149: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 150: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 151: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 152: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 153: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 154: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),           // 155: orrery.v1.BookRequest
+	(*PingRequest)(nil),           // 156: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),   // 157: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),    // 158: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),      // 159: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 160: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 161: orrery.v1.Response
+	(*JobRuns)(nil),               // 162: orrery.v1.JobRuns
+	(*Streak)(nil),                // 163: orrery.v1.Streak
+	(*Run)(nil),                   // 164: orrery.v1.Run
+	(*Count)(nil),                 // 165: orrery.v1.Count
+	(*ReadyJob)(nil),              // 166: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 167: orrery.v1.SecretView
+	(*ResourceUse)(nil),           // 168: orrery.v1.ResourceUse
+	(*ResourceUser)(nil),          // 169: orrery.v1.ResourceUser
+	(*NamedView)(nil),             // 170: orrery.v1.NamedView
+	(*JobView)(nil),               // 171: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 172: orrery.v1.NotedAttempt
+	nil,                           // 173: orrery.v1.Job.TagsEntry
+	nil,                           // 174: orrery.v1.Job.MetadataEntry
+	nil,                           // 175: orrery.v1.Job.LabelsEntry
+	nil,                           // 176: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 177: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 178: orrery.v1.Job.ParamsEntry
+	nil,                           // 179: orrery.v1.Job.UsesEntry
+	nil,                           // 180: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 181: orrery.v1.Values.PlainEntry
+	nil,                           // 182: orrery.v1.Values.SealedEntry
+	nil,                           // 183: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 184: orrery.v1.Processor.ConfigEntry
+	nil,                           // 185: orrery.v1.Scope.MembersEntry
+	nil,                           // 186: orrery.v1.Pause.MembersEntry
+	nil,                           // 187: orrery.v1.Result.ResultsEntry
+	nil,                           // 188: orrery.v1.Repair.ResultsEntry
+	nil,                           // 189: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 190: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 191: orrery.v1.Parent.ResultsEntry
+	nil,                           // 192: orrery.v1.Notification.SecretsEntry
+	nil,                           // 193: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                           // 194: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                           // 195: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                           // 196: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                           // 197: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 198: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 199: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 200: orrery.v1.Confinement.MembersEntry
+	nil,                           // 201: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 202: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	170, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	171, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	172, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	173, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	174, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	175, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	173, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	174, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	176, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	177, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	175, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	178, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	176, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	177, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	178, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	179, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	179, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	180, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	181, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	182, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	180, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	181, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	183, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	184, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	182, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	185, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	5,   // 24: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	183, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	186, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	17,  // 26: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	184, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	187, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 28: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	22,  // 29: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	23,  // 30: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -17937,20 +18343,20 @@ var file_orrery_proto_depIdxs = []int32{
 	46,  // 36: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
 	49,  // 37: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
 	51,  // 38: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	55,  // 39: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	56,  // 40: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	59,  // 41: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	60,  // 42: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	61,  // 43: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	71,  // 44: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	63,  // 45: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	64,  // 46: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	65,  // 47: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	67,  // 48: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	68,  // 49: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	58,  // 50: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	58,  // 39: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	59,  // 40: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	62,  // 41: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	63,  // 42: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	64,  // 43: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	74,  // 44: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	66,  // 45: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	67,  // 46: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	68,  // 47: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	70,  // 48: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	71,  // 49: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	61,  // 50: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
 	27,  // 51: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	70,  // 52: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	73,  // 52: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
 	26,  // 53: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
 	38,  // 54: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
 	39,  // 55: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
@@ -17958,224 +18364,228 @@ var file_orrery_proto_depIdxs = []int32{
 	42,  // 57: orrery.v1.Command.book:type_name -> orrery.v1.Book
 	44,  // 58: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
 	40,  // 59: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	66,  // 60: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	69,  // 60: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	43,  // 61: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
 	53,  // 62: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
 	54,  // 63: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	0,   // 64: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	24,  // 65: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	16,  // 66: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	28,  // 67: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	11,  // 68: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	25,  // 69: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	29,  // 70: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	24,  // 71: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	16,  // 72: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	24,  // 73: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	16,  // 74: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	32,  // 75: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	16,  // 76: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	33,  // 77: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	36,  // 78: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	45,  // 79: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	37,  // 80: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	35,  // 81: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	33,  // 82: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	24,  // 83: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	3,   // 84: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	3,   // 85: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	37,  // 86: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	137, // 87: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	185, // 88: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	78,  // 89: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	77,  // 90: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	152, // 91: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	24,  // 92: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	153, // 93: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	24,  // 94: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	16,  // 95: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	47,  // 96: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	48,  // 97: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	33,  // 98: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	50,  // 99: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	19,  // 100: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 101: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	52,  // 102: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	19,  // 103: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 104: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 105: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	38,  // 106: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	57,  // 107: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	15,  // 108: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	62,  // 109: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 110: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	24,  // 111: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	94,  // 112: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	69,  // 113: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	15,  // 114: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 115: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	23,  // 116: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	82,  // 117: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	82,  // 118: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	77,  // 119: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	78,  // 120: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	76,  // 121: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	76,  // 122: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	79,  // 123: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	137, // 124: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	81,  // 125: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	39,  // 126: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	23,  // 127: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	85,  // 128: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	86,  // 129: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	84,  // 130: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 131: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 132: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	23,  // 133: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	186, // 134: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	187, // 135: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	188, // 136: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	87,  // 137: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	18,  // 138: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	45,  // 139: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	85,  // 140: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 141: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	85,  // 142: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 143: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	72,  // 144: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 145: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	83,  // 146: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	189, // 147: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	78,  // 148: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	23,  // 149: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	23,  // 150: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	3,   // 151: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	23,  // 152: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	11,  // 153: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	23,  // 154: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	96,  // 155: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	15,  // 156: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	23,  // 157: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	19,  // 158: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	105, // 159: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	190, // 160: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	191, // 161: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	19,  // 162: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	110, // 163: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 164: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	192, // 165: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	193, // 166: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	117, // 167: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	19,  // 168: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	194, // 169: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	195, // 170: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	85,  // 171: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	196, // 172: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 173: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	117, // 174: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	197, // 175: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	19,  // 176: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 177: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 178: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 179: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 180: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 181: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	126, // 182: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	158, // 183: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	23,  // 184: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	131, // 185: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	132, // 186: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	133, // 187: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	134, // 188: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	140, // 189: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	141, // 190: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	59,  // 191: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	142, // 192: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	145, // 193: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	149, // 194: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	157, // 195: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	136, // 196: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	143, // 197: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	135, // 198: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	144, // 199: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	64,  // 200: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	65,  // 201: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	150, // 202: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	67,  // 203: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	156, // 204: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	145, // 205: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	146, // 206: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	147, // 207: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	148, // 208: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	129, // 209: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	130, // 210: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	26,  // 211: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	151, // 212: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	134, // 213: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	137, // 214: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	39,  // 215: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	138, // 216: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	139, // 217: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	152, // 218: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	44,  // 219: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	154, // 220: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	155, // 221: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	40,  // 222: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	66,  // 223: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	127, // 224: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	128, // 225: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	153, // 226: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	132, // 227: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	131, // 228: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	132, // 229: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 230: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	28,  // 231: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 232: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 233: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	198, // 234: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	199, // 235: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 236: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	72,  // 237: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	168, // 238: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	83,  // 239: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 240: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	92,  // 241: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	164, // 242: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	98,  // 243: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	159, // 244: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	162, // 245: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	167, // 246: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	80,  // 247: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	78,  // 248: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	95,  // 249: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	165, // 250: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 251: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	94,  // 252: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 253: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	62,  // 254: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	161, // 255: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	160, // 256: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	163, // 257: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	23,  // 258: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	166, // 259: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	166, // 260: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	96,  // 261: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	96,  // 262: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	74,  // 263: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	75,  // 264: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	74,  // 265: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	116, // 266: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 267: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 268: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 269: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 270: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 271: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 272: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	273, // [273:273] is the sub-list for method output_type
-	273, // [273:273] is the sub-list for method input_type
-	273, // [273:273] is the sub-list for extension type_name
-	273, // [273:273] is the sub-list for extension extendee
-	0,   // [0:273] is the sub-list for field type_name
+	55,  // 64: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	57,  // 65: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	0,   // 66: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	24,  // 67: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	16,  // 68: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	28,  // 69: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	11,  // 70: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	25,  // 71: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	29,  // 72: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	24,  // 73: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	16,  // 74: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	24,  // 75: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	16,  // 76: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	32,  // 77: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	16,  // 78: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	33,  // 79: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	36,  // 80: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	45,  // 81: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	37,  // 82: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	35,  // 83: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	33,  // 84: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	24,  // 85: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	3,   // 86: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	3,   // 87: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	37,  // 88: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	140, // 89: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	188, // 90: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	81,  // 91: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	80,  // 92: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	155, // 93: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	24,  // 94: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	156, // 95: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	24,  // 96: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	16,  // 97: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	47,  // 98: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	48,  // 99: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	33,  // 100: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	50,  // 101: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	19,  // 102: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 103: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	52,  // 104: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	19,  // 105: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 106: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	24,  // 107: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	38,  // 108: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	56,  // 109: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	60,  // 110: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	15,  // 111: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	65,  // 112: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 113: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	24,  // 114: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	97,  // 115: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	72,  // 116: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	15,  // 117: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	0,   // 118: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	23,  // 119: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	85,  // 120: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	85,  // 121: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	80,  // 122: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	81,  // 123: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	79,  // 124: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	79,  // 125: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	82,  // 126: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	140, // 127: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	84,  // 128: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	39,  // 129: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	23,  // 130: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	88,  // 131: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	89,  // 132: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	87,  // 133: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 134: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 135: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	23,  // 136: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	189, // 137: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	190, // 138: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	191, // 139: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	90,  // 140: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	18,  // 141: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	45,  // 142: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	88,  // 143: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 144: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	88,  // 145: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 146: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	75,  // 147: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 148: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	86,  // 149: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	192, // 150: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	81,  // 151: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	23,  // 152: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	23,  // 153: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	3,   // 154: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	23,  // 155: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	11,  // 156: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	23,  // 157: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	99,  // 158: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	15,  // 159: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	23,  // 160: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	19,  // 161: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	108, // 162: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	193, // 163: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	194, // 164: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	19,  // 165: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	113, // 166: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 167: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	195, // 168: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	196, // 169: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	120, // 170: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	19,  // 171: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	197, // 172: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	198, // 173: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	88,  // 174: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	199, // 175: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 176: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	120, // 177: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	200, // 178: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	19,  // 179: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 180: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 181: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 182: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 183: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 184: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	129, // 185: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	161, // 186: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	23,  // 187: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	134, // 188: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	135, // 189: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	136, // 190: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	137, // 191: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	143, // 192: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	144, // 193: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	62,  // 194: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	145, // 195: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	148, // 196: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	152, // 197: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	160, // 198: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	139, // 199: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	146, // 200: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	138, // 201: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	147, // 202: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	67,  // 203: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	68,  // 204: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	153, // 205: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	70,  // 206: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	159, // 207: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	148, // 208: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	149, // 209: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	150, // 210: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	151, // 211: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	132, // 212: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	133, // 213: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	26,  // 214: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	154, // 215: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	137, // 216: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	140, // 217: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	39,  // 218: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	141, // 219: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	142, // 220: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	155, // 221: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	44,  // 222: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	157, // 223: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	158, // 224: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	40,  // 225: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	69,  // 226: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	130, // 227: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	131, // 228: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	156, // 229: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	135, // 230: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	57,  // 231: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	134, // 232: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	135, // 233: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 234: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	28,  // 235: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 236: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 237: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	201, // 238: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	202, // 239: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 240: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	75,  // 241: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	171, // 242: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	86,  // 243: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 244: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	95,  // 245: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	167, // 246: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	101, // 247: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	162, // 248: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	165, // 249: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	170, // 250: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	83,  // 251: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	81,  // 252: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	98,  // 253: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	168, // 254: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 255: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	97,  // 256: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 257: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	65,  // 258: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	164, // 259: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	163, // 260: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	166, // 261: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	23,  // 262: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	169, // 263: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	169, // 264: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	99,  // 265: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	99,  // 266: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	77,  // 267: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	78,  // 268: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	77,  // 269: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	119, // 270: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 271: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 272: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 273: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 274: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 275: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 276: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	277, // [277:277] is the sub-list for method output_type
+	277, // [277:277] is the sub-list for method input_type
+	277, // [277:277] is the sub-list for extension type_name
+	277, // [277:277] is the sub-list for extension extendee
+	0,   // [0:277] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -18218,6 +18628,8 @@ func file_orrery_proto_init() {
 		(*Command_Ping)(nil),
 		(*Command_MarkOrphan)(nil),
 		(*Command_RerunEarly)(nil),
+		(*Command_Holds)(nil),
+		(*Command_Release)(nil),
 	}
 	file_orrery_proto_msgTypes[34].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
@@ -18225,13 +18637,13 @@ func file_orrery_proto_init() {
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[66].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[69].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 	}
-	file_orrery_proto_msgTypes[126].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[129].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -18275,8 +18687,9 @@ func file_orrery_proto_init() {
 		(*Request_Identify)(nil),
 		(*Request_Ping)(nil),
 		(*Request_RerunEarly)(nil),
+		(*Request_Release)(nil),
 	}
-	file_orrery_proto_msgTypes[153].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[156].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
@@ -18287,7 +18700,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   200,
+			NumMessages:   203,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

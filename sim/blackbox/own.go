@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/sim/internal/reference"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -38,7 +39,7 @@ func Own(s *scenario.Scenario, h *promise.History, zone func(string) *time.Locat
 			each(jobs, func(job string) { o.gaps(job, c) })
 		case scenario.ClaimWithin:
 			if o.expected == nil {
-				o.expect(s, zone)
+				o.expected = expectedWork(s, h, zone)
 			}
 			each(jobs, func(job string) { o.within(job, c) })
 		}
@@ -115,7 +116,7 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 		if r == nil {
 			r = &run{id: id, job: p.Job, since: -1}
 			byID[r.id], runs = r, append(runs, r)
-			if p.Due > 0 && (onSchedule(p) || causedBy(p, "booking")) {
+			if p.Due > 0 && slices.Contains([]string{"scheduled", "catch_up", "booking"}, p.Cause.String()) {
 				r.since = p.Due
 			}
 			for _, parent := range p.Parents {
@@ -127,12 +128,19 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 		r.processes = append(r.processes, p)
 	}
 	for _, r := range h.Requests {
-		if run := byID[r.Response.GetAnswer().GetExecution()]; run != nil && manual(&r) != "" && done(&r) {
+		if run := byID[r.Response.GetAnswer().GetExecution()]; run != nil && ranByHand(&r) {
 			run.since = r.Answered
 		}
 	}
 	return runs
 }
+
+// ranByHand reports whether a request has certainly started a run.
+func ranByHand(r *promise.Request) bool {
+	return (r.Request.GetRun() != nil || r.Request.GetRunForDate() != nil) && r.Answered >= 0 && !r.Doubtful && r.Response.GetAnswer().GetCode() == ""
+}
+
+const forever = reference.Never
 
 // starts returns when the last of its members began.
 func (r *run) starts() (at time.Duration) {
@@ -242,7 +250,7 @@ func (o *owner) gaps(job string, c scenario.Claim) {
 func (o *owner) on(jobs jobNames, tags []scenario.Place) {
 	fits := map[string]bool{}
 	for _, m := range o.history.Members {
-		fits[m.Name] = hasTags(m, tags)
+		fits[m.Name] = memberOf(m).HasTags(tags)
 	}
 	for _, p := range o.processes {
 		if jobs[p.Job] {
@@ -279,19 +287,6 @@ func (o *owner) together(some, others jobNames, most int) {
 			names = append(names, fmt.Sprintf("%s on %s", beside[id].Job, beside[id].Member))
 		}
 		o.breach(p.Started, "%s: attempt %v began on %s at %s beside %s", p.Job, p.Attempt, p.Member, promise.Moment(p.Started), strings.Join(names, ", "))
-	}
-}
-
-// expect finds out what has to start, by the text of the scenario.
-func (o *owner) expect(s *scenario.Scenario, zone func(string) *time.Location) {
-	j := newJudge(s, o.history, 0, zone)
-	o.expected = map[string][]work{}
-	for _, job := range j.jobs {
-		for _, w := range j.workOf(job) {
-			if !w.backfill && (!w.scheduled || !j.paused.touch(w.at, w.at) && !job.held.touch(w.at, w.at)) {
-				o.expected[job.name] = append(o.expected[job.name], w)
-			}
-		}
 	}
 }
 

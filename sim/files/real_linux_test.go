@@ -112,16 +112,16 @@ func (p *pair) open(*rapid.T) {
 }
 
 // file draws an open file.
-func (p *pair) file() (both, int) {
+func (p *pair) file(t *rapid.T) (both, int) {
 	if len(p.files) == 0 {
-		p.t.Skip("none is open")
+		t.Skip("none is open")
 	}
-	i := rapid.IntRange(0, len(p.files)-1).Draw(p.t, "file")
+	i := rapid.IntRange(0, len(p.files)-1).Draw(t, "file")
 	return p.files[i], i
 }
 
-func (p *pair) close(*rapid.T) {
-	f, i := p.file()
+func (p *pair) close(t *rapid.T) {
+	f, i := p.file(t)
 	p.files = slices.Delete(p.files, i, i+1)
 	p.same("close", f.model.Close(), syscall.Close(f.fd))
 }
@@ -134,8 +134,8 @@ func (p *pair) closeAll() {
 
 func (p *pair) offset() int64 { return rapid.Int64Range(-1, 3*blockSize).Draw(p.t, "offset") }
 
-func (p *pair) read(*rapid.T) {
-	f, _ := p.file()
+func (p *pair) read(t *rapid.T) {
+	f, _ := p.file(t)
 	size, offset := rapid.IntRange(1, 2*blockSize).Draw(p.t, "size"), p.offset()
 	model, real := make([]byte, size), make([]byte, size)
 	n, err := f.model.ReadAt(model, offset)
@@ -150,8 +150,8 @@ func (p *pair) read(*rapid.T) {
 	}
 }
 
-func (p *pair) write(*rapid.T) {
-	f, _ := p.file()
+func (p *pair) write(t *rapid.T) {
+	f, _ := p.file(t)
 	b, offset := rapid.SliceOfN(rapid.Byte(), 1, 100).Draw(p.t, "bytes"), p.offset()
 	n, err := f.model.WriteAt(b, offset)
 	m, realErr := syscall.Pwrite(f.fd, b, offset)
@@ -162,8 +162,8 @@ func (p *pair) write(*rapid.T) {
 	}
 }
 
-func (p *pair) truncate(*rapid.T) {
-	f, _ := p.file()
+func (p *pair) truncate(t *rapid.T) {
+	f, _ := p.file(t)
 	if f.model.Flags()&Write == 0 {
 		p.t.Skip("for reading only")
 	}

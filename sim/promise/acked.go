@@ -158,7 +158,7 @@ func isWrite(r *orrerypb.Request) bool {
 	case *orrerypb.Request_PutJob, *orrerypb.Request_DeleteJob, *orrerypb.Request_Toggle, *orrerypb.Request_Run,
 		*orrerypb.Request_Cancel, *orrerypb.Request_Pause, *orrerypb.Request_Config, *orrerypb.Request_Backfill,
 		*orrerypb.Request_ClearHistory, *orrerypb.Request_WriteNamed, *orrerypb.Request_RunForDate, *orrerypb.Request_StartBackfill,
-		*orrerypb.Request_CancelBackfill, *orrerypb.Request_Book, *orrerypb.Request_CancelBooking, *orrerypb.Request_Repair:
+		*orrerypb.Request_CancelBackfill, *orrerypb.Request_Book, *orrerypb.Request_CancelBooking, *orrerypb.Request_Repair, *orrerypb.Request_Release:
 		return true
 	}
 	return false

@@ -30,6 +30,9 @@ func (r *reader) cancelled(b *backfill) {
 	if !b.cancelled.happened() {
 		b.cancelled = r.point
 	}
+	if len(r.stops) == 0 { // a failure has stopped it
+		return
+	}
 	if r.stops[0] && !b.stopped.happened() {
 		b.stopped = r.point
 	}
@@ -84,6 +87,11 @@ func (t *checker) checkDues(b *backfill, v *version) {
 	}
 	var want, got []moment
 	from, to := orrery.Date(b.request.GetFromDate()), orrery.Date(b.request.GetToDate())
+	if from < o.dateFor(v.job.created) && t.raised(version7) <= b.at { // an interval continues backwards
+		past := *v
+		past.reach = int64(from-unixDate-2) * dayNanos
+		o, _ = t.ledger().oracleOf(&past)
+	}
 	for due := o.nextAsEdited(int64(from-unixDate-2) * dayNanos); due != 0 && due <= b.stamp && o.dateFor(due) <= to; due = o.nextAsEdited(due) {
 		if o.dateFor(due) >= from {
 			want = append(want, moment(t.wall(due)))
@@ -112,7 +120,7 @@ func (t *checker) checkTurn(b *backfill, x *execution) {
 		t.violation(begun.at, "execution %d of %s, of a backfill, began at %s "+format, append([]any{x.id, x.job.name, moment(begun.at)}, args...)...)
 	}
 	for _, y := range x.job.executions {
-		passed := y.openAt(x.permitted) && !y.waitsAt(x.permitted) && !y.permitted.before(begun) && y.openAt(begun)
+		passed := y.openAt(x.permitted) && !y.waitsAt(x.permitted) && !y.heldAt(x.permitted) && !y.permitted.before(begun) && y.openAt(begun)
 		switch {
 		case y.backfill == b && y.openAt(begun) && len(y.attempts) > 0 && y.attempts[0].assigned.before(begun):
 			running++
@@ -145,8 +153,8 @@ func (t *checker) checkStranded(b *backfill, x *execution) {
 	if x.waitsAt(end) {
 		others = b.executions
 	}
-	if x.openAt(end) && !slices.ContainsFunc(others, func(y *execution) bool {
-		return y.openAt(end) && (y.permitted.happened() || y.job != x.job && !y.waitsAt(end)) || y.closed.at > t.requiredUntil()
+	if x.openAt(end) && !x.heldAt(end) && !slices.ContainsFunc(others, func(y *execution) bool {
+		return y.openAt(end) && (y.permitted.happened() || y.heldAt(end) && x.waitsAt(end) || y.job != x.job && !y.waitsAt(end)) || y.closed.at > t.requiredUntil()
 	}) {
 		t.violation(t.End, "execution %d of %s, of a backfill, still waited at %s, although nothing ran before it", x.id, x.job.name, moment(t.End))
 	}

@@ -78,7 +78,8 @@ func booked(t *checker) {
 func (t *checker) checkConfirmed(r *orrerypb.BookRequest, answer *orrerypb.Answer, at time.Duration) {
 	j := t.ledger().byUID[orrery.UID(answer.GetUid())]
 	if t.checks++; j == nil || !slices.ContainsFunc(j.bookings, func(b *booking) bool {
-		return b.request.GetKey() == r.GetKey() && b.at <= at && (answer.GetExecution() == 0 || b.runs != nil && uint64(b.runs[0].id) == answer.GetExecution())
+		known := b.request.GetKey() == r.GetKey() || b.request.GetKey() == r.GetOtherKey() && b.request.GetMember() == r.GetMember()
+		return known && b.at <= at && (answer.GetExecution() == 0 || b.runs != nil && uint64(b.runs[0].id) == answer.GetExecution())
 	}) {
 		t.violation(at, "the booking %q of %s was confirmed at %s with execution %d, but not made", r.GetKey(), r.GetName(), moment(at), answer.GetExecution())
 	}
@@ -97,6 +98,10 @@ func (t *checker) withoutRoom(j *job) (all []span) {
 			end := t.orEnd(x.closed)
 			if limit == 0 && len(x.attempts) > 0 {
 				end = x.attempts[0].assigned
+			}
+			for _, h := range x.holds { // it may have had the room until then
+				edges[max(x.created.at, x.freed.at)]++
+				edges[h.from.at]--
 			}
 			if x.permitted.happened() {
 				edges[x.permitted.at]++
@@ -124,7 +129,7 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 		end = b.runs[0].created
 	}
 	switch {
-	case former != nil && former.withdrawn == b.point && former.runs == nil && former.request.GetAtNs() > b.stamp: // it is replaced
+	case former != nil && former.withdrawn == b.point && former.runs == nil && max(former.request.GetAtNs(), b.request.GetAtNs()) > b.stamp: // it is replaced
 	case former != nil && former.withdrawn != b.point && former.request.GetSource() == "": // it was cancelled
 	case former != nil && time.Duration(b.stamp-former.stamp) < orrery.BookingKept && !w.unknowable.touch(former.at, b.at):
 		return "repeats the one made at " + Moment(former.at)
@@ -143,7 +148,7 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 		return "started at " + Moment(end.at) + " instead of " + Moment(w.wall(b.due))
 	case v == nil || v.def.Disabled || w.ledger().pausedAt(v, end) || w.ledger().schedulerPausedAt(end):
 		return "started at " + Moment(end.at) + ", while its job was paused or disabled"
-	case w.orEnd(x.permitted).at > end.at && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonOver:
+	case w.orEnd(x.permitted).at > end.at && x.holds == nil && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonOver:
 		return "became an execution at " + Moment(end.at) + ", when its job had no room"
 	case x.chosen != nil && member != "" && x.chosen[0] != member && (x.pinned || w.tookWork(member, x.firstAssigned())):
 		return "ran on " + x.chosen[0] + ", but its file is on " + member
@@ -188,7 +193,7 @@ func (w *timekeeping) checkSources(j *job, blocked spans) {
 			}
 			w.checks++
 			b := j.keys[m.Key]
-			if acked, ok := m.Acked[j.name]; ok && watched && (b == nil || b.at > acked) {
+			if acked, ok := m.Acked[j.name]; ok && watched && acked >= v.at && (b == nil || b.at > acked) {
 				w.violation(acked, "the message %s was acknowledged for %s at %s, before it was booked", m.Key, j.name, moment(acked))
 			} else if by := blocked.calm(max(m.Published, v.at), time.Minute); b == nil && watched && by < ends && !j.bookedSince(by-time.Minute) {
 				w.violation(by, "the message %s had not started %s by %s, although that had room", m.Key, j.name, moment(by))
@@ -201,9 +206,9 @@ func (j *job) bookedSince(at time.Duration) bool {
 	return j.bookings != nil && j.bookings[len(j.bookings)-1].at >= at
 }
 
-// watches reports whether a member watches the triggers of a job in the end.
+// watches reports whether a member watches the triggers of a job, when it is written and in the end.
 func (t *checker) watches(m Member, v *version) bool {
-	return t.InCore(m.Name) && t.suits(m, v, t.orEnd()) && t.pausedBetween(m.coveredBy, 0, t.End) == nil
+	return t.InCore(m.Name) && t.suits(m, v, v.point) && t.suits(m, v, t.orEnd()) && t.pausedBetween(m.coveredBy, 0, t.End) == nil
 }
 
 // checkFiles checks that a path has no more bookings than it has had complete files. For a job that runs on all members,

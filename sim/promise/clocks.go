@@ -96,7 +96,8 @@ func (h *History) mostlyWrong() spans {
 // mislead a leader, plus the recovery after each. Half of them are enough where nothing breaks the tie: once
 // members have left, if the clocks were wrong before the log had its first time stamp, and if they drifted.
 // A member that has been down or cut off for lost_after has no vote. Once all agents have restarted, a bare majority
-// of the servers may find the time, and the last stamp does not tell close clocks apart.
+// of the servers may find the time, and the last stamp does not tell close clocks apart. A single server that restarts
+// begins with its own clock.
 func (h *History) mostlyWrongAmong(members []Member) spans {
 	var turns []time.Duration
 	clocks := map[string][]piece{}
@@ -127,7 +128,8 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 	}
 	return h.periodsWhen(turns, clockRecovery, func(from, to time.Duration) bool {
 		off, near, left, undetectable := 0, 0, 0, false
-		outvoted := 0 // among the members that have a vote: wrong clocks, less correct ones
+		trusted := false // a single server is restarting with a wrong clock
+		outvoted := 0    // among the members that have a vote: wrong clocks, less correct ones
 		for name, pieces := range clocks {
 			hits := func(f Fault) bool { return slices.Contains(f.Members, name) && f.From <= from && to <= f.until(h) }
 			if slices.ContainsFunc(leaves, hits) {
@@ -140,6 +142,11 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 			}); i >= 0 {
 				off, vote = off+1, 1
 				undetectable = undetectable || pieces[i].At <= stamped || slices.ContainsFunc(pieces[:i+1], func(p piece) bool { return p.PPM != 0 })
+				for _, f := range restarts {
+					if h.servers() == 1 && h.member(name).Server && slices.Contains(f.Members, name) && f.From <= from {
+						trusted, undetectable = trusted || hits(f), true
+					}
+				}
 				if from >= restarted && pieces[i].ahead(from).Abs() < time.Minute {
 					near++
 				}
@@ -153,7 +160,7 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 		if slices.ContainsFunc(restarts, func(f Fault) bool { return f.From <= from && to <= f.until(h) }) {
 			heard = h.servers()/2 + 1
 		}
-		return 2*off > len(clocks) || outvoted > 0 || (left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left || near > 0 && 2*near >= heard
+		return trusted || 2*off > len(clocks) || outvoted > 0 || (left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left || near > 0 && 2*near >= heard
 	})
 }
 
@@ -358,8 +365,8 @@ func (w *timekeeping) checkDeadline(x *execution) {
 	if !end.happened() {
 		end = x.closed
 	}
-	start := later(x.created, later(x.freed, x.released)) // waiting for other jobs, or in a backfill, does not count
-	if x.waitsAt(end) || (x.backfill != nil || x.elsewhere()) && !x.released.happened() {
+	start := later(x.created, later(later(x.freed, x.holdEnded()), x.released)) // waiting for other jobs, a pause or a backfill does not count
+	if x.waitsAt(end) || x.heldAt(end) || x.steppedBack && len(x.attempts) == 0 && x.reason != "deadline" || (x.backfill != nil || x.elsewhere()) && !x.released.happened() {
 		return
 	}
 	created := start.wrote
@@ -370,7 +377,7 @@ func (w *timekeeping) checkDeadline(x *execution) {
 		w.violation(end.at, "execution %d of %s was ended by its deadline of %v at %s, %v after its creation, although most clocks were correct",
 			x.id, x.job.name, x.version.def.Deadline, moment(end.at), end.at-created)
 	}
-	if limit+w.late >= w.requiredUntil() || w.excused.touch(limit, limit+w.late) {
+	if limit = max(limit, x.edited.at); limit+w.late >= w.requiredUntil() || w.excused.touch(limit, limit+w.late) {
 		return
 	}
 	w.checks++

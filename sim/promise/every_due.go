@@ -426,7 +426,7 @@ func (p policy) span(e element) {
 // checkSkip checks the reason of an execution that a policy skipped against the current overlap
 // policy and the executions open at that time.
 func (t *checker) checkSkip(x *execution) {
-	if x.outcome != orrery.OutcomeSkipped || x.elsewhere() { // the promise heard checks those
+	if x.outcome != orrery.OutcomeSkipped || x.elsewhere() { // the promise pinged-or-missed checks those
 		return
 	}
 	t.checks++
@@ -445,6 +445,10 @@ func (t *checker) checkSkip(x *execution) {
 			allowed = v.def.Overlap == orrery.OverlapQueue || v.def.Overlap == orrery.OverlapAllow && v.def.MaxParallel > 0
 		case orrery.ReasonOver:
 			allowed = x.cause == orrery.CauseBooking && !v.def.ExpiresAt.IsZero() && v.def.ExpiresAt.UnixNano() <= x.closed.stamp
+		case orrery.ReasonPaused:
+			allowed = x.cause == orrery.CauseChain && len(t.ledger().catalogs) > 1
+		case orrery.ReasonPiledUp:
+			allowed = x.missed.happened() && (x.cause == orrery.CauseScheduled && x.others >= 10 || x.cause == orrery.CauseChain && x.others >= 100)
 		case orrery.ReasonUnplaced:
 			allowed = mayGiveUp(x)
 		case orrery.ReasonStartDeadline:
@@ -455,7 +459,7 @@ func (t *checker) checkSkip(x *execution) {
 	case !allowed:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, which its policies do not allow",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
-	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonUnmet && x.reason != orrery.ReasonOver:
+	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonUnmet && x.reason != orrery.ReasonOver && x.reason != orrery.ReasonPaused:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, but no other was open",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	}

@@ -55,7 +55,11 @@ func (t *checker) mayHaveForgotten(a *attempt) bool {
 
 // tooLate reports whether a limit for the start of an execution had passed at a point in the log. Backfills have none.
 func (t *checker) tooLate(x *execution, p point, limit time.Duration) bool {
-	return limit > 0 && x.backfill == nil && time.Duration(p.stamp-startsFrom(x)) >= limit-t.Config.WithDefaults().MaxClockSkew
+	waited := time.Duration(p.stamp - startsFrom(x))
+	if p.set != x.created.set && p.stamp < x.due+int64(limit) { // the time has stepped back
+		waited = p.at - x.created.wrote
+	}
+	return limit > 0 && x.backfill == nil && waited >= limit-t.Config.WithDefaults().MaxClockSkew
 }
 
 // startsFrom returns the stamp from which the start_deadline of an execution counts.
@@ -126,7 +130,7 @@ func (t *checker) checkUnplaced() {
 	patience := t.Config.WithDefaults().MisfireAfter
 	for _, x := range t.ledger().executions {
 		at, ok := reported[x.id]
-		if !ok || !t.covers(x.job.name) || !x.permitted.happened() || at < x.released.at { // a backfill stepped back
+		if !ok || !t.covers(x.job.name) || !x.permitted.happened() || at < x.released.at || at <= x.holdEnded().at { // it has stepped back since
 			continue
 		}
 		t.checks++

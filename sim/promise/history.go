@@ -49,11 +49,12 @@ type History struct {
 	Messages  []Message
 	Counters  []Counter            // of the jobs that existed at the end
 	Retained  []orrery.ExecutionID // in the state at the end, if the history may exceed its limits
-	Core      []string             // members repaired by the last heal, including the links among them; empty: all
+	Core      []string             // members that are healthy from Healed on, as are the links among them; empty: all
 
-	Upgrade bool // the members started as a previous release
-	Stopped bool // ended early, so nothing was due at the end
-	API     bool // clients used the HTTP API; see FillIn
+	Upgrade  bool // the members started as a previous release
+	Stopped  bool // ended early, so nothing was due at the end
+	RealTime bool // it ran on real machines, whose load and clocks nobody controls
+	API      bool // clients used the HTTP API; see FillIn
 
 	log *ledger // the parsed commits, for the checkers
 
@@ -188,7 +189,7 @@ type Panic struct {
 type Fault struct {
 	Verb    string        // of the scenario: crash, partition, skew, …
 	Text    string        // complete: "crash m1", "partition m1 | m2, m3"
-	Members []string      // affected members: both sides of a partition, none for noise
+	Members []string      // affected members: both sides of a partition; for noise none, or after a heal core those whose links keep it
 	Others  []string      // of a partition or a clog: those on its second side
 	Chance  uint32        // in millionths, of noise
 	Amount  time.Duration // the longest delay that it adds
@@ -274,10 +275,12 @@ type Peak struct {
 // Verdict is the result of a checker. Evidence is empty if the promise was kept. Each piece
 // is a sentence with names, times and numbers.
 type Verdict struct {
-	Promise  string
-	Judged   int // number of checks; 0: the run had nothing to check
+	Promise  string // its Name; see Title
+	Judged   int    // number of checks; 0: the run had nothing to check
 	Evidence []Evidence
 	Notes    []string // what could not be checked, and why
+
+	headline string // see Summarize
 }
 
 // Kept reports whether the promise was kept.
@@ -292,7 +295,7 @@ type Evidence struct {
 // Params are a scenario's parameters for a promise.
 type Params struct {
 	Jobs   []string      // check only these; empty: all
-	Within time.Duration // the limit for calm and timely; 0: the default
+	Within time.Duration // the limit for cluster-settles and timely; 0: the default
 }
 
 // The functions below record a history. Their replica is a state that applies each committed entry

@@ -165,7 +165,11 @@ type execution struct {
 
 	id            orrery.ExecutionID
 	job           *job
-	version       *version // under which it was fired
+	fired         *version // under which it was created
+	version       *version // that it runs: it follows edits until it has members
+	edited        point    // when it last did
+	holds         []pause  // while its job was paused or disabled
+	forced        point    // when a user released it
 	cause         orrery.CauseKind
 	due           int64
 	root          orrery.ExecutionID
@@ -180,11 +184,14 @@ type execution struct {
 	waiting       point             // when it began to wait for other jobs
 	freed         point             // when they had ended as required
 	released      point             // when its turn in a backfill last came
+	steppedBack   bool              // it has given that turn to a regular run
 	permitted     point             // when overlap allowed it to start
 	ready         point             // when it last began to wait for its first members
 	policy        *version          // current then
 	closed        point
 	cancelled     point // when further attempts were ruled out
+	sparesSkips   bool  // it ended under a version in which an attempt that never started is no error
+	dropped       bool  // it was cancelled with its backfill before it started
 	outcome       orrery.Outcome
 	reason        orrery.Reason
 	skippedBy     *version // current when it was skipped
@@ -192,7 +199,7 @@ type execution struct {
 	attempts      []*attempt
 	withdrawn     []*attempt             // taken back, as they never started
 	placement     orrery.Placement       // asked for when the first one was assigned
-	chosen        []string               // the member of the first attempt of each slot, also if that was withdrawn
+	chosen        []string               // the member of the first attempt of each slot, also if that was withdrawn; "": none yet
 	notifications []requiredNotification // required notifications
 	outboxFull    bool                   // the outbox was full, so a notification may be missing
 	missedUnasked bool                   // it was missed, which the lists of events leave out for the members' receivers
@@ -223,6 +230,8 @@ type attempt struct {
 	withdrawn point         // when the state withdrew it, as it never started; it is not in x.attempts then
 	outcome   orrery.Outcome
 	result    *orrerypb.Result // as recorded
+
+	pingedExit int64 // the exit code of a run elsewhere
 }
 
 // over returns when the state learned that the attempt had ended.
@@ -456,7 +465,7 @@ func (x *execution) tally() (successes, errors uint64) {
 	for _, a := range x.attempts {
 		if a.outcome == orrery.OutcomeSucceeded && !a.lost.happened() {
 			successes++
-		} else {
+		} else if a.outcome != orrery.OutcomeSkipped || a.lost.happened() || !x.sparesSkips {
 			errors++
 		}
 	}

@@ -39,7 +39,7 @@ func (r *reader) requireEnd(x *execution) {
 	default:
 		r.requireNews(x, store.NotificationAfter, r.endOf(x))
 	}
-	if x.outcome != orrery.OutcomeSkipped {
+	if x.outcome != orrery.OutcomeSkipped && !x.dropped {
 		x.job.ended = x.outcome
 	}
 }
@@ -93,8 +93,7 @@ func (r *reader) endOf(x *execution) orrery.Occasion {
 		}
 		r.trouble(x.job, o.News)
 	case orrery.OutcomeSucceeded:
-		if x.job.slow == 0 {
-			r.trouble(x.job, 0)
+		if r.trouble(x.job, 0); x.job.slow == 0 && !(x.ofBackfill() && r.raised >= version7) {
 			o.Recovers, x.job.trouble, x.job.missed = x.job.trouble, 0, 0
 		}
 	}

@@ -30,6 +30,7 @@ type reader struct {
 	books     []*orrerypb.BookRequest
 	requested map[orrery.ExecutionID]*orrerypb.Command // by the execution in its answer
 	finishes  []*orrerypb.FinishItem
+	exits     map[uint64]int64    // that pings report, by execution
 	wrote     map[uint64]*Logged  // entries by index
 	deletes   map[orrery.UID]bool // requested by clients
 }
@@ -65,7 +66,7 @@ func (r *reader) read(c *Commit) {
 // commands collects the commands behind the events of a commit.
 func (r *reader) commands(c *Commit) {
 	r.puts, r.configs, r.named, r.stops, r.finishes, r.deletes = nil, nil, nil, nil, nil, nil
-	r.books, r.requested = nil, nil
+	r.books, r.requested, r.exits = nil, nil, nil
 	for i, command := range c.Entry.GetCommands() {
 		r.latest = max(r.latest, command.GetAtNs())
 		switch body := command.GetBody().(type) {
@@ -95,6 +96,13 @@ func (r *reader) commands(c *Commit) {
 		case *orrerypb.Command_WriteNamed:
 			if effective(c, i) && !body.WriteNamed.GetDelete() {
 				r.named = append(r.named, namedWrite{body.WriteNamed, c.Answers[i].GetVersion(), r.latest})
+			}
+		case *orrerypb.Command_Ping:
+			if code := body.Ping.GetRequest().GetExitCode(); code != 0 && effective(c, i) {
+				if r.exits == nil {
+					r.exits = map[uint64]int64{}
+				}
+				r.exits[c.Answers[i].GetExecution()] = int64(code)
 			}
 		case *orrerypb.Command_Finish:
 			r.finishes = append(r.finishes, body.Finish.GetItems()...)
@@ -191,8 +199,24 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.created(e)
 	case store.EventWaiting:
 		r.execution(e).waiting = r.point
+	case store.EventLeftLine:
+		x := r.execution(e)
+		x.steppedBack = x.backfill != nil
 	case store.EventReleased:
 		r.released(r.execution(e))
+	case store.EventHeld:
+		if x := r.execution(e); !x.heldAt(r.point) {
+			x.holds, x.permitted = append(x.holds, pause{from: r.point}), point{}
+		}
+	case store.EventHoldEnded:
+		if x := r.execution(e); x.holds != nil {
+			x.holds[len(x.holds)-1].to = r.point
+		}
+	case store.EventForced:
+		r.execution(e).forced = r.point
+	case store.EventExecutionUpdated:
+		x := r.execution(e)
+		x.version, x.edited = x.job.version(e.GetVersion()), r.point
 	case store.EventBackfillStarted:
 		r.backfill(e.GetBackfill()).point = r.point
 	case store.EventBackfillCancelled:
@@ -262,6 +286,9 @@ func (r *reader) configured() {
 		v.def, v.config = withCompat(v.def, r.config), r.config
 		for _, x := range j.executions {
 			if !x.closed.happened() && x.version != nil && x.version.number == v.number {
+				if x.fired == x.version {
+					x.fired = v
+				}
 				x.version = v
 			}
 		}
@@ -407,6 +434,7 @@ func (r *reader) execution(e *orrerypb.Event) *execution {
 	if x == nil {
 		x = &execution{id: id, job: r.job(e), root: orrery.ExecutionID(e.GetRoot()), created: r.point}
 		x.version = x.job.version(e.GetVersion())
+		x.fired = x.version
 		x.job.open++
 		r.open++
 		r.mostOpen = max(r.mostOpen, r.open)
@@ -463,6 +491,7 @@ func (r *reader) released(x *execution) {
 		x.freed = r.point
 		return
 	}
+	x.steppedBack = false
 	if x.released, x.pinned = r.point, x.backfill == nil; len(x.attempts) == 0 {
 		x.permitted = point{}
 	}
@@ -487,11 +516,13 @@ func (r *reader) closed(e *orrerypb.Event) {
 	x.job.open--
 	r.open--
 	x.closed, x.reason = r.point, orrery.Reason(e.GetReason())
+	x.sparesSkips = r.raised >= version7
 	x.outcome = orrery.Outcome(e.GetOutcome())
 	if e.GetKind() == store.EventSkipped {
 		x.outcome = orrery.OutcomeSkipped
 		x.skippedBy, x.others = r.inForce(x.job), x.job.open
 	}
+	x.dropped = r.raised >= version7 && x.outcome == orrery.OutcomeCancelled && len(x.attempts) == 0 && x.ofBackfill() && x.backfill.cancelled.happened()
 	if r.fulfilled(x) {
 		x.job.over = r.point
 	}
@@ -521,7 +552,7 @@ func (r *reader) attempted(e *orrerypb.Event) {
 	case e.GetKind() == store.EventAttemptLost:
 		a.lost, a.lostFor, a.outcome = r.point, orrery.Reason(e.GetReason()), orrery.OutcomeLost
 	case !a.ended.happened():
-		a.ended, a.result = r.point, r.result(e.GetAttempt())
+		a.ended, a.result, a.pingedExit = r.point, r.result(e.GetAttempt()), r.exits[e.GetExecution()]
 		if !e.GetLate() {
 			a.outcome = orrery.Outcome(e.GetOutcome())
 		}
@@ -536,9 +567,10 @@ func (r *reader) assigned(a *attempt) {
 		}
 		r.requireStart(a.x)
 	}
-	if a.id.Slot == len(a.x.chosen) {
-		a.x.chosen = append(a.x.chosen, a.member)
+	for len(a.x.chosen) <= a.id.Slot { // pinned slots begin in any order
+		a.x.chosen = append(a.x.chosen, "")
 	}
+	a.x.chosen[a.id.Slot] = cmp.Or(a.x.chosen[a.id.Slot], a.member)
 	a.x.attempts = append(a.x.attempts, a)
 	if other := r.byFence[a.fence]; other != nil {
 		r.fencedTwice = append(r.fencedTwice, a)

@@ -156,6 +156,8 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 			maps.Equal(book.GetValues().GetPlain(), b.Book.GetValues().GetPlain())
 	case *orrerypb.Request_CancelBooking:
 		return proto.Equal(command.GetCancelBooking(), b.CancelBooking)
+	case *orrerypb.Request_Release:
+		return proto.Equal(command.GetRelease(), b.Release)
 	case *orrerypb.Request_Repair:
 		return proto.Equal(command.GetRepair(), b.Repair)
 	case *orrerypb.Request_WriteNamed:

@@ -60,9 +60,13 @@ func (s days) runs(day int64, scheduled func(date) bool) bool {
 
 // workdays lists the working days in the month of d.
 func (s days) workdays(d date) (all []int) {
+	shift := s.shift // with days, they are those of the dates that the runs are for
+	if s.only == nil && s.except == nil {
+		shift = 0
+	}
 	for day := 1; day <= d.length; day++ {
 		other := dateOf(d.number + int64(day-d.day))
-		if (s.only != nil || other.weekday != 0 && other.weekday != 6) && s.open(other.number) {
+		if (s.only != nil || dateOf(other.number+shift).weekday%6 != 0) && s.open(other.number) {
 			all = append(all, day)
 		}
 	}

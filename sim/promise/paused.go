@@ -151,10 +151,10 @@ func (p pausedDecision) endsSchedule() bool {
 // failurePause, followed by the name of a job, is the pause that its pause_after begins.
 const failurePause = "failing-"
 
-// checkPauseAfter checks that a job is paused exactly when it has failed pause_after times in a row, until it succeeds. Runs
+// checkPauseAfter checks that a job is paused exactly when it has failed pause_after times in a row, until a later run succeeds. Runs
 // by hand, repairs and backfills do not count as failures.
 func (t *checker) checkPauseAfter(j *job) {
-	name, failures, want := failurePause+j.name, 0, false
+	name, failures, want, began := failurePause+j.name, 0, false, point{}
 	pausedAt := func(p point) bool {
 		pause, exists := t.ledger().catalogAt(p).pauses[name]
 		return exists && pause.Resumed.IsZero()
@@ -170,10 +170,11 @@ func (t *checker) checkPauseAfter(j *job) {
 			want = pausedAt(t.pointAt(x.closed.at - 1)) // a user may have resumed it
 		}
 		if x.outcome == orrery.OutcomeSucceeded {
-			failures, want = 0, false
+			older := len(x.attempts) > 0 && x.attempts[0].assigned.before(began) && began.happened() && t.raised(version7) < began.at
+			failures, want = 0, want && older
 		} else if counts {
 			if failures++; failures >= limit && !want {
-				failures, want = 0, true
+				failures, want, began = 0, true, x.closed
 			}
 		}
 		if last := i+1 == len(ends) || ends[i+1].closed.at > x.closed.at; last && pausedAt(t.pointAt(x.closed.at)) != want {

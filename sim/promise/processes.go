@@ -233,8 +233,9 @@ func (t *checker) checkQueue(x *execution) {
 	}
 	t.checks++
 	limit, others, older := max(1, x.skippedBy.def.QueueLimit), 0, 0
+	passed := 0 // younger ones that came to the queue while x was held, or waited for other jobs
 	for _, y := range t.ledger().executions {
-		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill || y.cause == orrery.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) ||
+		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill || y.cause == orrery.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) || y.heldAt(x.closed) ||
 			y.cause == orrery.CauseScheduled && y.missed.happened() && y.missed.before(x.closed)
 		if y == x || y.job != x.job || serial || !y.created.before(x.closed) || y.permitted.before(x.closed) || y.closed.before(x.closed) {
 			continue
@@ -242,13 +243,15 @@ func (t *checker) checkQueue(x *execution) {
 		others++
 		if y.id < x.id {
 			older++
+		} else if y.created.before(x.holdEnded()) || y.created.before(x.freed) {
+			passed++
 		}
 	}
 	switch latest := x.skippedBy.def.QueueKeep == orrery.QueueKeepLatest; {
 	case others < limit:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s because the queue was full, but only %d waited; its limit is %d",
 			x.id, x.job.name, moment(x.closed.at), others, limit)
-	case latest && older > 0, !latest && older < others:
+	case latest && older > 0, !latest && older+passed < others:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s because the queue was full, but %d of %d others in it were older",
 			x.id, x.job.name, moment(x.closed.at), older, others)
 	}

@@ -13,7 +13,7 @@ import (
 // Promise is a property that must hold in every run, with its checker. Checkers change
 // nothing and can be called in any order.
 type Promise struct {
-	Name     string
+	Name     string // for programs; it never changes. People read its Title
 	Sentence string
 	Check    func(*History, Params) Verdict
 }
@@ -31,18 +31,18 @@ var All = []Promise{
 	newPromise("chain-once", "each qualifying parent execution has exactly one decision for each child, and the child starts only after the parent ended", chainOnce),
 	newPromise("paused", "a job in a pause is not fired and a member in a pause gets no attempt; afterwards, exactly what is owed runs, promptly", paused),
 	newPromise("waits", "each run has the right date, the same along a chain; one with wait_for waits exactly until its jobs have ended as required on that date", waits),
-	newPromise("foretold", "a finish_by that cannot hold is reported once, as soon as a latest start is missed, and never without a reason", foretold),
+	newPromise("foretold", "a finish_by that cannot hold is reported once, as soon as a latest start is missed, and never without a reason", latenessReported),
 	newPromise("backfilled", "a backfill runs each due time once, in order and within parallel, gives way to the runs of today, and strands none when it is cancelled", backfilled),
 	newPromise("booked", "each confirmed booking, complete file and message becomes one execution, when its time has come and its job has room", booked),
-	newPromise("handed", "each parameter has the nearest value: the given one, a result of a parent's last attempt, the root's, or the default", handed),
-	newPromise("mended", "a repair runs only what did not succeed, once, and its chain continues as if it had been the first end", mended),
-	newPromise("within", "processes never use more of a resource than the cluster or their member has", withinCapacity),
+	newPromise("handed", "each parameter has the nearest value: the given one, a result of a parent's last attempt, the root's, or the default", parametersPassed),
+	newPromise("mended", "a repair runs only what did not succeed, once, and its chain continues as if it had been the first end", repairsOnlyFailures),
+	newPromise("within", "processes never use more of a resource than the cluster or their member has", capacityRespected),
 	newPromise("in-turn", "runs that wait for a resource get it by priority, then by age, however much they need", inTurn),
-	newPromise("heard", "each due time of a job elsewhere is claimed by a ping or reported as missed, once, and no ping counts twice", heard),
-	newPromise("apart", "no attempt is placed, and no process runs, where or as whom its scope forbids", apart),
+	newPromise("heard", "each due time of a job elsewhere is claimed by a ping or reported as missed, once, and no ping counts twice", pingedOrMissed),
+	newPromise("apart", "no attempt is placed, and no process runs, where or as whom its scope forbids", scopesRespected),
 	newPromise("result-kept", "the recorded outcome and output of each attempt match its process, and no result is lost", resultKept),
 	newPromise("targets-respected", "attempts run only on matching members, and on as many as requested", targetsRespected),
-	newPromise("timely", "whenever a majority of the servers is connected and a matching member has a free slot, due work starts in time and obeys its time limits", needsScenario),
+	newPromise("timely", "the cluster does what the reference scheduler does, and within a second whenever it is steady", needsScenario),
 	newPromise("acked-is-durable", "confirmed changes are never lost or applied twice, and rejected ones are never applied", ackedIsDurable),
 	newPromise("jobs-linearizable", "writes and consistent reads of each job take effect in one order, each between its request and its answer", jobsLinearizable),
 	newPromise("states-agree", "servers at the same applied index have the same state, and a restored snapshot equals the replayed log", statesAgree),
@@ -53,12 +53,27 @@ var All = []Promise{
 	newPromise("notified", "each requested notification is delivered at least once before it leaves the outbox", notified),
 	newPromise("counted", "each job's counts of successes and errors are correct", counted),
 	newPromise("own-promises", "the scenario's promises about its jobs hold", needsScenario),
-	newPromise("calm", "the cluster settles soon after the last fault, and stays stable", calm),
+	newPromise("calm", "the cluster settles soon after the last fault, and stays stable", clusterSettles),
 }
 
-// Find returns the promise of that name.
+// titles has the promises whose names do not say what they promise.
+var titles = map[string]string{
+	"foretold": "lateness-reported",
+	"handed":   "parameters-passed",
+	"mended":   "repairs-only-failures",
+	"heard":    "pinged-or-missed",
+	"apart":    "scopes-respected",
+	"within":   "capacity-respected",
+	"calm":     "cluster-settles",
+}
+
+// Title returns what reports and docs call the promise of that name. For most promises, and for any other text,
+// that is the name itself.
+func Title(name string) string { return cmp.Or(titles[name], name) }
+
+// Find returns the promise of that name or title.
 func Find(name string) (Promise, bool) {
-	i := slices.IndexFunc(All, func(p Promise) bool { return p.Name == name })
+	i := slices.IndexFunc(All, func(p Promise) bool { return p.Name == name || Title(p.Name) == name })
 	if i < 0 {
 		return Promise{}, false
 	}
@@ -134,7 +149,7 @@ func (t *checker) covers(job string) bool {
 
 func (t *checker) verdict(name string) Verdict {
 	v := Conclude(name, t.checks, t.found)
-	v.Notes = t.notes
+	v.Notes, v.headline = t.notes, t.headline(name)
 	return v
 }
 

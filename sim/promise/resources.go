@@ -36,9 +36,9 @@ func (t *checker) suits(m Member, v *version, p point) bool {
 	return v.def.Placement(v.config).Matches(m.Tags) && t.ledger().catalogAt(p).forbids(v, m) == ""
 }
 
-// withinCapacity checks the processes that really ran together. They never use more than a member has, nor more than
+// capacityRespected checks the processes that really ran together. They never use more than a member has, nor more than
 // the cluster had when any of their runs got it. A lost attempt that may finish no longer counts.
-func withinCapacity(t *checker) {
+func capacityRespected(t *checker) {
 	l := t.ledger()
 	if !slices.ContainsFunc(l.executions, func(x *execution) bool { return x.version != nil && len(x.version.def.Uses) > 0 }) {
 		return

@@ -27,14 +27,14 @@ func waits(t *checker) {
 		t.checkDate(x, requested[x.id])
 		if x.waiting.happened() || len(x.version.def.WaitFor) > 0 {
 			w.checkWait(x)
-			t.checkBlocker(x, "waited for other jobs", func(y *execution) bool { return y.waitsAt(x.closed) })
+			t.checkBlocker(x, "waited for other jobs", func(y *execution) bool { return y.waitsAt(x.closed) || y.heldAt(x.closed) })
 		}
 	}
 }
 
 func (t *checker) checkDate(x *execution, want orrery.Date) {
 	l := t.ledger()
-	switch o, err := l.oracleOf(x.version); {
+	switch o, err := l.oracleOf(x.fired); {
 	case x.cause == orrery.CauseChain && x.date == 0 && x.closed.at == x.created.at: // it was refused
 	case x.cause == orrery.CauseChain && l.byID[x.root] != nil:
 		want = l.byID[x.root].date
@@ -67,6 +67,19 @@ func (x *execution) waitsAt(p point) bool {
 	return x.waiting.before(p) && !x.freed.before(p) && !x.closed.before(p)
 }
 
+// heldAt reports whether an execution was held just before a point.
+func (x *execution) heldAt(p point) bool {
+	return slices.ContainsFunc(x.holds, func(h pause) bool { return h.from.before(p) && !h.to.before(p) }) && !x.closed.before(p)
+}
+
+// holdEnded returns when the last hold of an execution ended.
+func (x *execution) holdEnded() point {
+	if x.holds == nil {
+		return point{}
+	}
+	return x.holds[len(x.holds)-1].to
+}
+
 // openAt reports whether an execution was open just before a point.
 func (x *execution) openAt(p point) bool { return x.created.before(p) && !x.closed.before(p) }
 
@@ -94,7 +107,7 @@ func (l *ledger) named(name string, p point) *version {
 // backfill, only its executions do.
 func (j *job) endOn(date orrery.Date, p point, b *backfill) (last *execution) {
 	for _, x := range j.executions {
-		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && x.reason != "over" && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
+		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && x.reason != "over" && !x.dropped && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
 			last = x
 		}
 	}
@@ -120,9 +133,43 @@ func (t *checker) awaited(x *execution, p point) (name string, since point) {
 		if end == nil || !satisfies(need.On, end.outcome) {
 			return need.Job, p
 		}
-		since = later(since, end.closed)
+		if t.raised(version7) < x.created.at && slices.ContainsFunc(other.job.executions, func(y *execution) bool {
+			return y.date == x.date && y.backfill == x.backfill && y.due != 0 && y.due <= x.due && y.openAt(p)
+		}) {
+			return need.Job, p
+		}
+		since = later(since, t.lastStir(other, p))
 	}
 	return "", since
+}
+
+// lastStir returns when a job, or one before it in its chain, last changed before a point in a way that may settle a date. It is
+// p if one still has work.
+func (t *checker) lastStir(v *version, p point) point {
+	last := v.point
+	for _, x := range v.job.executions {
+		if x.openAt(p) {
+			return p
+		} else if x.closed.before(p) {
+			last = later(last, x.closed)
+		}
+	}
+	if o, err := t.ledger().oracleOf(v); err == nil && !v.def.Disabled {
+		if next := o.next(v.job.decidedBefore(p, v.dueAfter())); next != 0 && t.wall(next) <= p.at {
+			return p
+		}
+	}
+	for _, d := range v.job.decisions {
+		if d.before(p) {
+			last = later(last, d.point)
+		}
+	}
+	for _, need := range v.def.Needs {
+		if parent := t.ledger().named(need.Job, p); parent != nil {
+			last = later(last, t.lastStir(parent, p))
+		}
+	}
+	return last
 }
 
 func later(p, q point) point {
@@ -147,14 +194,14 @@ func (w *timekeeping) checkWait(x *execution) {
 	})
 	limit := w.wall(startsFrom(x)) + x.version.def.WaitLimit()
 	switch {
-	case name != "" && x.permitted.happened():
+	case name != "" && x.permitted.happened() && !x.forced.happened():
 		fail("was let go at %s, before %s had ended as required on that date", moment(end.at), name)
 	case !x.waiting.happened():
 	case name == "" && since.at < end.at:
 		fail("waited until %s, although its jobs had ended as required at %s", moment(end.at), moment(since.at))
 	case replaced:
 		fail("kept waiting beside a later one for that date")
-	case x.backfill == nil && end.at > w.excused.calm(max(limit, x.created.at), w.late) && !w.unknowable.touch(x.created.at, end.at):
+	case x.backfill == nil && end.at > w.excused.calm(max(limit, x.created.at, x.edited.at), w.late) && !w.unknowable.touch(x.created.at, end.at):
 		fail("waited until %s; it may wait until %s", moment(end.at), moment(limit))
 	}
 }

@@ -16,6 +16,8 @@ type leadership struct {
 	gained bool   // reported to the Store
 	brief  bool   // randomly chosen to step down at its first proposal
 
+	slowWrites int // in a row
+
 	// A round is a heartbeat to all servers. It is confirmed when a majority has answered it or a later one, which
 	// proves that this server was still the leader after the round started.
 	round     uint64
@@ -255,16 +257,46 @@ func (n *Node) TransferLeadership() {
 	if n.role != leader || n.lead.transferee != nil || len(n.peers) == 0 || n.host.Chance("raft/no-transfer") {
 		return
 	}
+	n.host.Probe(probeTransferBegun)
+	n.lead.transferee, n.lead.until = n.successor(), n.host.Now()+n.cfg.ElectionTimeout.Hi
+	n.maybeTimeoutNow()
+	n.settle()
+}
+
+// successor returns the best server to lead next. There must be another server.
+func (n *Node) successor() *peer {
 	best := n.peers[0]
 	for _, p := range n.peers {
 		if p.match > best.match || p.match == best.match && p.round > best.round {
 			best = p
 		}
 	}
-	n.host.Probe(probeTransferBegun)
-	n.lead.transferee, n.lead.until = best, n.host.Now()+n.cfg.ElectionTimeout.Hi
-	n.maybeTimeoutNow()
-	n.settle()
+	return best
+}
+
+// As in production, a leader hands over after slowWrites writes in a row that each took slowWrite, if followers that
+// are a majority of the servers stored the last one quicker times as fast.
+const (
+	slowWrite  = 100 * time.Millisecond
+	slowWrites = 2
+	quicker    = 4
+)
+
+// diskIsSlow records the write that has just ended, and reports whether the leader should hand over.
+func (n *Node) diskIsSlow() bool {
+	took := n.host.Now() - n.disk.began
+	if took < slowWrite {
+		n.lead.slowWrites = 0
+		return false
+	}
+	n.lead.slowWrites++
+	quick := 0
+	for _, p := range n.peers {
+		if p.match >= n.disk.stable && p.ackedAt >= n.disk.began && p.ackedAt-n.disk.began < took/quicker {
+			quick++
+		}
+	}
+	return n.lead.slowWrites >= slowWrites && quick >= n.quorum()
 }
 
 // maybeTimeoutNow asks the transferee to start an election once it has the whole log.
@@ -305,6 +337,7 @@ type peer struct {
 	round    uint64   // latest round it answered
 
 	progressAt time.Duration // when it last accepted an entry, or was up to date
+	ackedAt    time.Duration // when it last accepted an entry
 
 	sending *snapshot // mode is catchUp
 	has     uint64    // bytes of the snapshot that it has
@@ -444,7 +477,7 @@ func (n *Node) accepted(p *peer, index uint64) {
 		return // it matched at index 0, or did so before it fell behind
 	}
 	if index > p.match {
-		p.match, p.progressAt = index, n.host.Now()
+		p.match, p.progressAt, p.ackedAt = index, n.host.Now(), n.host.Now()
 	}
 	p.next = max(p.next, index+1)
 	p.mode = replicate

@@ -285,3 +285,34 @@ func TestALeaderThatIsStuckLetsOthersLead(t *testing.T) {
 		t.Errorf("%s still leads", l.name)
 	}
 }
+
+func TestALeaderWithABadDiskHandsOver(t *testing.T) {
+	slow := disk.Config{Sync: netsim.Range{Lo: slowWrite, Hi: slowWrite}}
+	for name, test := range map[string]struct {
+		disk      disk.Config
+		followers int // with the same disk
+		writes    int
+		handsOver bool
+	}{
+		"full":                   {disk: disk.Config{Full: true}, writes: 1, handsOver: true},
+		"slow":                   {disk: slow, writes: slowWrites, handsOver: true},
+		"slow for one write":     {disk: slow, writes: 1},
+		"slow like a follower's": {disk: slow, followers: 1, writes: 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := calmCluster(t)
+			l := c.leader()
+			term, _ := l.node.Leading()
+			for i := range 1 + test.followers {
+				c.servers[(l.index+i)%len(c.servers)].disk.Configure(test.disk)
+			}
+			for seq := range uint64(test.writes) {
+				l.node.Propose(seq, term, []byte("x"))
+				c.Pass(2 * slowWrite) // less than an election timeout
+			}
+			if now := c.leader(); now == nil || (now != l) != test.handsOver {
+				t.Errorf("there is a leader: %v; it is another: %v, want %v", now != nil, now != l, test.handsOver)
+			}
+		})
+	}
+}

@@ -226,6 +226,7 @@ const (
 	probeCandidateDiskFails = "raft-candidate-disk-fails"
 	probeLeaseOver          = "raft-lease-over"
 	probeStuck              = "raft-stuck"
+	probeDiskSlow           = "raft-disk-slow"
 	probeCheckFailed        = "raft-check-failed"
 	probeProposalsOpen      = "raft-proposals-open"
 	probeOldTermUncounted   = "raft-old-term-uncounted"
@@ -262,6 +263,7 @@ var Probes = orrery.Probes{
 	{Name: probeCandidateDiskFails, Component: "raft", Marks: "a server does not ask for votes because its disk fails"},
 	{Name: probeLeaseOver, Component: "raft", Marks: "a leader steps down because no majority answers"},
 	{Name: probeStuck, Component: "raft", Marks: "a leader steps down because a majority answers but accepts no entries"},
+	{Name: probeDiskSlow, Component: "raft", Marks: "a leader hands over because its disk is slower than those of a majority"},
 	{Name: probeCheckFailed, Component: "raft", Marks: "a leader steps down while quorum checks are in progress"},
 	{Name: probeProposalsOpen, Component: "raft", Marks: "a leader steps down with entries that may yet be committed"},
 	{Name: probeOldTermUncounted, Component: "raft", Marks: "a majority has an entry of an earlier term, which is not committed by counting"},

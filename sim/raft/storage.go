@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/sim/disk"
 )
@@ -53,6 +54,8 @@ type writer struct {
 	handed    uint64 // entries up to here were passed to the disk
 	failed    bool   // the last write failed
 	waiting   []waiter
+
+	began time.Duration // when the current batch was passed to the disk
 }
 
 // waiter is a function to call when a batch is durable.
@@ -109,7 +112,7 @@ func (n *Node) flush() {
 	}
 	w.writing, w.collected = w.collected, nil
 	w.writingTo = n.log.last()
-	w.handed = w.writingTo
+	w.handed, w.began = w.writingTo, n.host.Now()
 	w.batch++
 	n.host.Write(w.writing, n.wrote)
 }
@@ -120,6 +123,9 @@ func (n *Node) wrote(err string) {
 	if err != "" {
 		w.failed = true
 		n.note(Event{Kind: DiskFailed, Text: err})
+		if n.role == leader && len(n.peers) > 0 {
+			n.send(n.successor(), &message{kind: timeoutNow, term: n.term})
+		}
 		n.stepDown("its disk fails")
 		n.host.After(n.cfg.RetryWriteAfter, n.writeAgain)
 		n.settle()
@@ -133,6 +139,10 @@ func (n *Node) wrote(err string) {
 		do := w.waiting[0].do
 		w.waiting = w.waiting[1:]
 		do()
+	}
+	if n.role == leader && n.diskIsSlow() {
+		n.host.Probe(probeDiskSlow)
+		n.TransferLeadership()
 	}
 	n.settle()
 }

@@ -377,6 +377,7 @@ var tooRare = map[string]func(*testing.T){
 	probeSnapshotOvertaken:  TestASnapshotThatWasOvertakenIsNotRestored,
 	probeSnapshotEndsTaking: TestInstallAbandonsOwnSnapshot,
 	probeVoteOlder:          TestRecover,
+	probeDiskSlow:           TestALeaderWithABadDiskHandsOver,
 	probeStuck:              TestALeaderThatIsStuckLetsOthersLead,
 }
 

@@ -7,14 +7,24 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/promise"
 )
 
-// Campaign has the results of many seeds for one release.
+// Campaign has the results of many seeds for one build.
 type Campaign struct {
 	Release  string    `json:"release"`
+	Commit   Commit    `json:"commit,omitzero"`
 	Begun    time.Time `json:"begun"`
 	Sources  []*Source `json:"sources"`
 	Failures []*Failed `json:"failures"`
+}
+
+// Commit identifies the code of a build. The zero value means that it is unknown.
+type Commit struct {
+	Hash     string    `json:"hash"`               // abbreviated
+	Time     time.Time `json:"time"`               // when it was committed
+	Modified bool      `json:"modified,omitempty"` // the build had uncommitted changes
 }
 
 // Source is one kind of run in a campaign, with the totals of its runs.
@@ -44,7 +54,7 @@ type Failed struct {
 	Scenario string   `json:"scenario,omitempty"` // the smallest failing one that was found
 }
 
-var campaignPage = template.Must(template.New("campaign").Funcs(template.FuncMap{"hours": hours}).Parse(asset("campaign.html")))
+var campaignPage = template.Must(template.New("campaign").Funcs(template.FuncMap{"hours": hours, "title": promise.Title}).Parse(asset("campaign.html")))
 
 func hours(seconds float64) float64 { return seconds / 3600 }
 
@@ -78,6 +88,10 @@ func CampaignPage(all []*Campaign) ([]byte, error) {
 			Campaign: c, Judged: rows(c, func(s *Source) map[string]int { return s.Judged }),
 			Faults: rows(c, func(s *Source) map[string]int { return s.Faults }), Probes: rows(c, func(s *Source) map[string]int { return s.Probes }),
 		}
+		for i := range v.Judged {
+			v.Judged[i].Name = promise.Title(v.Judged[i].Name)
+		}
+		slices.SortFunc(v.Judged, func(a, b row) int { return cmp.Compare(a.Name, b.Name) })
 		for _, s := range c.Sources {
 			v.Runs, v.Virtual, v.Real = v.Runs+s.Runs, v.Virtual+s.VirtualSeconds, v.Real+s.RealSeconds
 		}

@@ -50,10 +50,9 @@ func Page(run Run) ([]byte, error) {
 		return nil, fmt.Errorf("pack the run %s: %w", run.Title, err)
 	}
 	var page bytes.Buffer
-	verdicts, unjudged := verdictsOf(run)
 	err = skeleton.Execute(&page, head{
 		Run: run, Start: run.Result.History.Start.Add(run.Begin).UTC().Format(time.DateTime), Lasted: (run.Result.Virtual - run.Begin).Truncate(time.Millisecond),
-		Source: string(scenario.Print(run.Scenario)), Verdicts: verdicts, Unjudged: unjudged, Probes: probesOf(run.Result),
+		Source: string(scenario.Print(run.Scenario)), Verdicts: verdictsOf(run.Result.Verdicts), Summary: promise.Summarize(run.Result.Verdicts), Probes: probesOf(run.Result),
 		LeftOut: append(left, more...), Style: template.CSS(style), Script: template.JS(script), Data: template.HTML(data),
 	})
 	if err != nil {
@@ -69,7 +68,7 @@ type head struct {
 	Lasted   time.Duration
 	Source   string
 	Verdicts []verdict
-	Unjudged []string // promises that a recording cannot check, with the reason
+	Summary  promise.Summary
 	Probes   []probe
 	LeftOut  []string
 	Style    template.CSS
@@ -80,6 +79,7 @@ type head struct {
 // verdict is a promise with its result.
 type verdict struct {
 	promise.Verdict
+	Title    string
 	Sentence string
 	Lines    []line
 }
@@ -97,28 +97,19 @@ type probe struct {
 	N    uint64
 }
 
-// verdictsOf returns the verdicts, broken promises first.
-func verdictsOf(run Run) (verdicts []verdict, unjudged []string) {
-	var broken, kept []verdict
-	for _, v := range run.Result.Verdicts {
-		if run.Recorded && v.Judged == 0 && v.Kept() {
-			unjudged = append(unjudged, v.Promise+": "+strings.Join(v.Notes, "; "))
-			continue
-		}
-		x := verdict{Verdict: v}
+// verdictsOf adds what the page shows of each verdict.
+func verdictsOf(all []promise.Verdict) (verdicts []verdict) {
+	for _, v := range all {
+		x := verdict{Verdict: v, Title: promise.Title(v.Promise)}
 		if p, known := promise.Find(v.Promise); known {
 			x.Sentence = p.Sentence
 		}
 		for _, e := range v.Evidence {
 			x.Lines = append(x.Lines, line{micros(e.At), sim.Clock(e.At), e.Text})
 		}
-		if v.Kept() {
-			kept = append(kept, x)
-		} else {
-			broken = append(broken, x)
-		}
+		verdicts = append(verdicts, x)
 	}
-	return append(broken, kept...), unjudged
+	return verdicts
 }
 
 func probesOf(r *sim.Result) []probe {
@@ -357,7 +348,7 @@ func cutSides(text string) (one, other []string, ok bool) {
 func (p *picture) addEvidence(verdicts []promise.Verdict) {
 	for _, v := range verdicts {
 		for _, e := range v.Evidence {
-			p.Evidence = append(p.Evidence, evidence{v.Promise, micros(e.At), e.Text})
+			p.Evidence = append(p.Evidence, evidence{promise.Title(v.Promise), micros(e.At), e.Text})
 		}
 	}
 }

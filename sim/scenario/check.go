@@ -287,7 +287,7 @@ func (c *checker) steps() {
 			for _, name := range st.Backfill.Jobs {
 				c.job(st.Line, name)
 			}
-		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepCancelBackfill, StepCancelBooking, StepRepair, StepPing:
+		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepCancelBackfill, StepCancelBooking, StepRepair, StepPing, StepRelease:
 			c.job(st.Line, st.Job)
 		}
 		for _, name := range st.On {
@@ -317,7 +317,7 @@ func (c *checker) promises() {
 	given := map[PromiseName]int{}
 	for _, p := range c.s.Promises {
 		if before, found := given[p.Name]; found && p.Name != OwnPromises {
-			c.failf(p.Line, "promise %s is already on line %d", p.Name, before)
+			c.failf(p.Line, "promise %s is already on line %d", p.Name.Title(), before)
 		}
 		given[p.Name] = p.Line
 		for _, name := range slices.Concat(p.Jobs, p.Claim.Others) {
@@ -327,16 +327,16 @@ func (c *checker) promises() {
 	waived := map[PromiseName]int{}
 	for _, w := range c.s.Waivers {
 		if before, found := given[w.Promise]; found {
-			c.failf(w.Line, "promise %s is set on line %d and cannot be waived", w.Promise, before)
+			c.failf(w.Line, "promise %s is set on line %d and cannot be waived", w.Promise.Title(), before)
 		}
 		if before, found := waived[w.Promise]; found {
-			c.failf(w.Line, "promise %s is already waived on line %d", w.Promise, before)
+			c.failf(w.Line, "promise %s is already waived on line %d", w.Promise.Title(), before)
 		}
 		waived[w.Promise] = w.Line
 	}
 	for _, m := range c.s.MustBreaks {
 		if before, found := waived[m.Promise]; found {
-			c.failf(m.Line, "promise %s is waived on line %d, so it cannot be required to break", m.Promise, before)
+			c.failf(m.Line, "promise %s is waived on line %d, so it cannot be required to break", m.Promise.Title(), before)
 		}
 		if given[m.Promise] == 0 && m.Promise == OwnPromises {
 			c.failf(m.Line, "%s must break, but the scenario makes none; add one, such as: promise etl starts within 3m", m.Promise)

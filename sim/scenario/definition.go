@@ -70,6 +70,8 @@ type Backfill struct {
 	From, To    string // dates such as 2026-01-05, both included
 	Parallel    int
 	LatestFirst bool
+
+	StopOnFailure bool
 }
 
 // define returns the reader of a line that begins with a kind of definition.
@@ -196,6 +198,7 @@ func (d Definition) row() row {
 var backfillOptions = []option[Backfill]{
 	number("parallel", "a number of executions", func(b *Backfill) *int { return &b.Parallel }),
 	bare("latest-first", func(b *Backfill) *bool { return &b.LatestFirst }),
+	bare("stop-on-failure", func(b *Backfill) *bool { return &b.StopOnFailure }),
 }
 
 func readBackfill(l *line) Backfill {

@@ -423,7 +423,7 @@ func drawVerdicts(t *rapid.T, s *Scenario) {
 			s.Promises = append(s.Promises, drawClaim(t, s))
 		}
 	}
-	for _, name := range promises.words {
+	for _, name := range promiseNames {
 		if name == OwnPromises {
 			continue
 		}

@@ -58,10 +58,10 @@ type Fault struct {
 	Targets []Target // the members it hits; for partition, clog and narrow the first side, or any-link; for heal core the members to heal, empty for random ones
 	Cut     Cut      // for partition, clog and narrow, unless with any-link
 	Others  []Target // for partition, clog and narrow: the other side
-	Chance  Chance   // for drop, duplicate, corrupt and disk-error: the probability for each frame or sync; for drift: the error of the clock; for slow, in place of Amount: the speed of the machine
+	Chance  Chance   // for drop, duplicate, corrupt and disk-error: the probability for each frame or sync; for drift: the error of the clock; for slow, in place of Amount: the speed of the machine; for heal core: the share of seeds that heal only a core, 0 for all
 	Amount  Range    // for delay, slow and disk-slow: the added time; for skew and jump: the offset
 	Way     Way      // for skew and jump: ahead or behind; for drift: fast or slow
-	Among   []Verb   // for swarm: the faults to choose from; empty for all
+	Among   []Verb   // for swarm: the faults to choose from; empty for all but upgrade
 	For     Range    // duration; zero: until something ends it
 	Core    bool     // for heal: only a majority is healed, the rest stays broken
 	Line    int
@@ -141,7 +141,8 @@ type Step struct {
 // StepVerb is the kind of request of a step.
 type StepVerb string
 
-// The verbs of steps. StepCancel cancels the job's running execution, and StepRepair repairs its latest closed one.
+// The verbs of steps. StepCancel cancels the job's running execution, StepRepair repairs its latest closed one, and
+// StepRelease releases its oldest one that waits for other jobs or is held.
 const (
 	StepRun             StepVerb = "run"
 	StepToggle          StepVerb = "toggle"
@@ -167,6 +168,7 @@ const (
 	StepPutMessage      StepVerb = "put message"
 	StepPing            StepVerb = "ping"
 	StepPutScope        StepVerb = "put scope"
+	StepRelease         StepVerb = "release"
 )
 
 // scheduler distinguishes the steps that pause and resume the scheduler from the faults that pause and resume members.
@@ -178,8 +180,12 @@ var stepVerbs = vocabulary[StepVerb]{
 		StepRun, StepToggle, StepDelete, StepClear, StepPut, StepCancel, StepPauseScheduler, StepResumeScheduler,
 		StepPutCalendar, StepDeleteCalendar, StepPutPause, StepDeletePause, StepResumePause, StepBackfill, StepCancelBackfill,
 		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair, StepPutFile, StepDeleteFile, StepPutMessage, StepPing, StepPutScope,
+		StepRelease,
 	},
 }
+
+// StepVerbs returns the verbs of all steps.
+func StepVerbs() []StepVerb { return slices.Clone(stepVerbs.words) }
 
 // Verb is what a fault does.
 type Verb string

@@ -25,6 +25,7 @@ func TestParseFaults(t *testing.T) {
 		"delay 1ms..80ms":       {Verb: Delay, Amount: Range{time.Millisecond, 80 * time.Millisecond}},
 		"heal":                  {Verb: Heal},
 		"heal core":             {Verb: Heal, Core: true},
+		"heal core 75%":         {Verb: Heal, Core: true, Chance: 750_000},
 		"heal core m1, m3":      {Verb: Heal, Core: true, Targets: []Target{"m1", "m3"}},
 
 		"corrupt 1% for 10s":             {Verb: Corrupt, Chance: 10_000, For: Exactly(10 * time.Second)},

@@ -318,7 +318,7 @@ func (p *parser) promise(l *line) {
 		p.s.Promises = append(p.s.Promises, readClaim(l))
 		return
 	}
-	pr := Promise{Name: promises.read(l), Line: l.no}
+	pr := Promise{Name: readPromiseName(l), Line: l.no}
 	switch {
 	case !l.ok():
 		l.err += "; or make a promise about a job, such as: etl starts within 3m"
@@ -337,7 +337,7 @@ func (p *parser) promise(l *line) {
 }
 
 func (p *parser) waive(l *line) {
-	w := Waiver{Promise: promises.read(l), Line: l.no}
+	w := Waiver{Promise: readPromiseName(l), Line: l.no}
 	l.expect("because")
 	w.Because = l.text(`a reason in quotes (because "…")`)
 	p.s.Waivers = append(p.s.Waivers, w)
@@ -353,5 +353,5 @@ func (p *parser) knob(l *line) {
 }
 
 func (p *parser) mustBreak(l *line) {
-	p.s.MustBreaks = append(p.s.MustBreaks, MustBreak{Promise: promises.read(l), Line: l.no})
+	p.s.MustBreaks = append(p.s.MustBreaks, MustBreak{Promise: readPromiseName(l), Line: l.no})
 }

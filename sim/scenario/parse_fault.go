@@ -75,7 +75,7 @@ func isVerb(word string) bool {
 
 // isSoftVerb reports whether word is a verb that jobs can be named like, because released scenarios could.
 func isSoftVerb(word string) bool {
-	return word == string(StepBackfill) || word == string(StepRepair) || word == string(StepPing)
+	return word == string(StepBackfill) || word == string(StepRepair) || word == string(StepPing) || word == string(StepRelease)
 }
 
 // aboutEvery reads a line that begins with about.
@@ -228,14 +228,16 @@ func (k faultKind) read(l *line, p part, f *Fault) {
 	}
 }
 
-// readCore reads an optional core and the optional list of its members.
+// readCore reads an optional core, and optionally its probability or the list of its members.
 func readCore(l *line, f *Fault) {
 	if !hasArgument(l) {
 		return
 	}
 	l.expect("core")
 	f.Core = true
-	if hasArgument(l) {
+	if strings.HasSuffix(l.ahead(0), "%") {
+		f.Chance = l.chance()
+	} else if hasArgument(l) {
 		f.Targets = unique(l, list(l, func() Target { return Target(l.member()) }))
 	}
 }

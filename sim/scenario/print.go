@@ -285,6 +285,8 @@ func (f Fault) show(p part) string {
 		return "to " + f.Chance.String()
 	case p == anAmount, p == aSpeed:
 		return f.Amount.String()
+	case p == maybeCore && f.Core && f.Chance > 0:
+		return "core " + f.Chance.String()
 	case p == maybeCore && f.Core:
 		return strings.TrimRight("core "+join(f.Targets), " ")
 	case p == maybeVerbs:
@@ -299,7 +301,7 @@ func (s *Scenario) promiseRows() []row {
 		rows = append(rows, row{"promise", p.what()})
 	}
 	for _, w := range s.Waivers {
-		rows = append(rows, row{"waive", string(w.Promise) + " because " + quoteString(w.Because)})
+		rows = append(rows, row{"waive", w.Promise.Title() + " because " + quoteString(w.Because)})
 	}
 	for _, e := range s.Expects {
 		rows = append(rows, row{"expect", "probe " + e.Probe})
@@ -308,7 +310,7 @@ func (s *Scenario) promiseRows() []row {
 		rows = append(rows, row{"knob", k.Name})
 	}
 	for _, m := range s.MustBreaks {
-		rows = append(rows, row{"must-break", string(m.Promise)})
+		rows = append(rows, row{"must-break", m.Promise.Title()})
 	}
 	return rows
 }
@@ -321,11 +323,11 @@ func (p Promise) what() string {
 	case p.Name == OwnPromises:
 		return join(p.Jobs) + " " + p.Claim.String()
 	case p.Within > 0 && p.Name == Calm:
-		return string(p.Name) + " within " + formatDuration(p.Within) + " of heal"
+		return p.Name.Title() + " within " + formatDuration(p.Within) + " of heal"
 	case p.Within > 0:
-		return string(p.Name) + " within " + formatDuration(p.Within)
+		return p.Name.Title() + " within " + formatDuration(p.Within)
 	case len(p.Jobs) > 0:
-		return string(p.Name) + " " + join(p.Jobs)
+		return p.Name.Title() + " " + join(p.Jobs)
 	}
-	return string(p.Name)
+	return p.Name.Title()
 }

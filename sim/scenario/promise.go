@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,7 +13,7 @@ import (
 type Promise struct {
 	Name   PromiseName
 	Jobs   []string      // for no-overlap: check only these jobs or families, empty for all; for an own promise: its jobs or families
-	Within time.Duration // for calm: the limit after the last fault; for timely: the limit after the due time
+	Within time.Duration // for cluster-settles: the limit after the last fault; for timely: the limit for each step
 	Claim  Claim         // for an own promise: the condition on its jobs
 	Line   int
 }
@@ -42,7 +43,7 @@ type MustBreak struct {
 	Line    int
 }
 
-// PromiseName names a property that is checked.
+// PromiseName identifies a property that is checked. Parse accepts names and titles, and returns names.
 type PromiseName string
 
 // The promises; scenarios/README.md explains them.
@@ -82,18 +83,50 @@ const (
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
 )
 
-var promises = vocabulary[PromiseName]{
-	kind: "promise",
-	words: []PromiseName{
-		EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
-		JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
-		ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
-		Booked, Handed, Mended, WithinCapacity, InTurn, Heard, Apart, Calm, OwnPromises,
-	},
+// titles has the promises whose names do not say what they promise.
+var titles = map[PromiseName]string{
+	Foretold:       "lateness-reported",
+	Handed:         "parameters-passed",
+	Mended:         "repairs-only-failures",
+	Heard:          "pinged-or-missed",
+	Apart:          "scopes-respected",
+	WithinCapacity: "capacity-respected",
+	Calm:           "cluster-settles",
+}
+
+// Title returns what Print and the docs call the promise. For most promises, that is the name itself.
+func (n PromiseName) Title() string { return cmp.Or(titles[n], string(n)) }
+
+var promiseNames = []PromiseName{
+	EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
+	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
+	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
+	Booked, Handed, Mended, WithinCapacity, InTurn, Heard, Apart, Calm, OwnPromises,
+}
+
+// promises has the titles, in the order of promiseNames.
+var promises = func() vocabulary[string] {
+	v := vocabulary[string]{kind: "promise"}
+	for _, n := range promiseNames {
+		v.words = append(v.words, n.Title())
+	}
+	return v
+}()
+
+// readPromiseName reads the name or the title of a promise.
+func readPromiseName(l *line) PromiseName {
+	if n := PromiseName(l.ahead(0)); slices.Contains(promiseNames, n) {
+		l.accept(string(n))
+		return n
+	}
+	if i := slices.Index(promises.words, promises.read(l)); i >= 0 {
+		return promiseNames[i]
+	}
+	return ""
 }
 
 // PromiseNames returns all promises. They are checked unless waived.
-func PromiseNames() []PromiseName { return append([]PromiseName(nil), promises.words...) }
+func PromiseNames() []PromiseName { return slices.Clone(promiseNames) }
 
 // Claim is a condition that a scenario sets on the runs of its own jobs: etl starts within 3m.
 type Claim struct {
@@ -151,8 +184,9 @@ func isClaim(l *line) bool {
 	if next == "," || claimVerbs.has(next) {
 		return l.ahead(0) != string(NoOverlap)
 	}
-	_, almost := nearest(l.ahead(0), promises.words)
-	return next != "" && !almost
+	_, almostName := nearest(l.ahead(0), promiseNames)
+	_, almostTitle := nearest(l.ahead(0), promises.words)
+	return next != "" && !almostName && !almostTitle
 }
 
 func readClaim(l *line) Promise {

@@ -41,7 +41,7 @@ func (s *Script) draw(l *Line, f scenario.Fault, now time.Duration) (scenario.Fa
 	case scenario.HitsLinks(f.Verb):
 		return s.drawCut(l, f)
 	case f.Verb == scenario.Heal && f.Core && len(f.Targets) == 0:
-		f.Targets = targets(s.drawCore(l))
+		f.Targets, f.Chance = targets(s.drawCore(l)), 0
 	case scenario.HitsMembers(f.Verb):
 		hit := s.members(l, s.resolveIt(l, f.Targets), s.eligible(f.Verb))
 		if len(hit) == 0 {
@@ -102,9 +102,12 @@ func (s *Script) drawCut(l *Line, f scenario.Fault) (scenario.Fault, bool) {
 	return f, len(one) > 0 && len(other) > 0
 }
 
-// drawCore picks the members to heal: more than half of the servers and of the agents.
+// drawCore picks the members to heal: more than half of the servers and of the agents, or all if the line's chance fails.
 func (s *Script) drawCore(l *Line) []string {
 	all := s.cluster.Members()
+	if l.Fault.Chance > 0 && !netsim.PPM(l.Chance, uint32(l.Fault.Chance)) {
+		return all
+	}
 	agents := slices.DeleteFunc(slices.Clone(all), s.cluster.Server)
 	servers := without(all, agents)
 	core := append(l.sample(servers, len(servers)/2+1), l.sample(agents, (len(agents)+1)/2)...)
@@ -222,9 +225,11 @@ type swarm struct {
 
 // drawSwarm includes each fault with a probability of one half, and at least one fault. One swarm in five has only
 // one to three faults, which last to the end: whether the cluster works during a fault shows only once it has settled.
+//
+// Upgrades must be listed: members then start as a previous release, which rejects newer features until all are upgraded.
 func drawSwarm(chance *rand.Rand, among []scenario.Verb) swarm {
 	if len(among) == 0 {
-		among = scenario.FaultVerbs()
+		among = slices.DeleteFunc(scenario.FaultVerbs(), func(v scenario.Verb) bool { return v == scenario.Upgrade })
 	}
 	lasts := []time.Duration{300 * time.Millisecond, 1500 * time.Millisecond, 6 * time.Second, 20 * time.Second, 0}
 	s := swarm{strength: int(netsim.Below(chance, 4)), lasts: lasts[netsim.Below(chance, uint64(len(lasts)))]}

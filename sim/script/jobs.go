@@ -176,7 +176,7 @@ func CheckJobs(s *scenario.Scenario) error {
 		return fmt.Errorf("%s: zone: %w", s.Name, err)
 	}
 	for _, f := range s.Faults {
-		upgrades := f.Verb == scenario.Upgrade || f.Verb == scenario.Swarm && (len(f.Among) == 0 || slices.Contains(f.Among, scenario.Upgrade))
+		upgrades := f.Verb == scenario.Upgrade || slices.Contains(f.Among, scenario.Upgrade)
 		if upgrades && s.UsesCompat() {
 			return fmt.Errorf("%s:%d: with %s the members start as a previous release, which does not support compat", s.Name, f.Line, f.Verb)
 		}
@@ -206,10 +206,10 @@ func CheckJobs(s *scenario.Scenario) error {
 	return nil
 }
 
-// Params returns the parameters of s for a promise, with families replaced by their jobs.
+// Params returns the parameters of s for the promise of that name or title, with families replaced by their jobs.
 func (b *Jobs) Params(s *scenario.Scenario, name string) (params promise.Params) {
 	for _, p := range s.Promises {
-		if string(p.Name) != name {
+		if string(p.Name) != name && p.Name.Title() != name {
 			continue
 		}
 		params.Within = p.Within

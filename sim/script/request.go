@@ -50,7 +50,8 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 	case scenario.StepBackfill:
 		b := s.Backfill
 		r.Body = &orrerypb.Request_StartBackfill{StartBackfill: &orrerypb.StartBackfillRequest{
-			Names: b.Jobs, FromDate: dateOf(b.From), ToDate: dateOf(b.To), Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst, Values: givenOf(s),
+			Names: b.Jobs, FromDate: dateOf(b.From), ToDate: dateOf(b.To), Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst, StopOnFailure: b.StopOnFailure,
+			Values: givenOf(s),
 		}}
 	case scenario.StepRun:
 		return run(s, start)
@@ -153,3 +154,59 @@ func (v *Visitor) anyJob() string {
 }
 
 func (v *Visitor) below(n int) int { return int(netsim.Below(v.Chance, uint64(n))) }
+
+// run returns the request for a manual run or a booking.
+func run(s scenario.Step, start time.Time) *orrerypb.Request {
+	switch {
+	case s.Key != "" || s.Due > 0:
+		book := &orrerypb.BookRequest{Name: s.Job, Key: s.Key, AtNs: wire.Nanos(timeOf(s.Due, start)), Values: givenOf(s)}
+		return &orrerypb.Request{Body: &orrerypb.Request_Book{Book: book}}
+	case s.Date != "" || len(s.Values) > 0:
+		return &orrerypb.Request{Body: &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: s.Job, Date: dateOf(s.Date), Values: givenOf(s)}}}
+	}
+	return &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: s.Job}}}
+}
+
+func pingOf(s scenario.Step) *orrerypb.PingRequest {
+	p := &orrerypb.PingRequest{Name: s.Job, RunId: s.Key, From: "outside", Signal: &orrerypb.PingRequest_ExitCode{ExitCode: uint32(s.Exit)}}
+	if s.Start {
+		p.Signal = &orrerypb.PingRequest_Start{Start: true}
+	} else if s.Log {
+		p.Signal = &orrerypb.PingRequest_Log{Log: true}
+	}
+	return p
+}
+
+// Lookup returns the read that finds the backfill or execution that a step is about, or nil if it needs none. [Found] continues
+// with its response.
+func Lookup(s scenario.Step) *orrerypb.Request {
+	const latest = 20 // executions, among which is a closed one unless the job is stuck
+	switch s.Verb {
+	case scenario.StepCancelBackfill:
+		return &orrerypb.Request{Body: &orrerypb.Request_ListBackfills{ListBackfills: &orrerypb.ListBackfillsRequest{Job: s.Job, Consistent: true}}}
+	case scenario.StepRepair:
+		return &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Job: s.Job, Limit: latest, Consistent: true}}}
+	case scenario.StepRelease:
+		return &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Job: s.Job, Open: true, Ascending: true, Limit: latest, Consistent: true}}}
+	}
+	return nil
+}
+
+// Found returns the request of a step for the response to its [Lookup], or nil if that found nothing.
+func Found(s scenario.Step, r *orrerypb.Response) *orrerypb.Request {
+	if all := r.GetBackfills(); len(all) > 0 && all[0].GetOpen() > 0 {
+		return &orrerypb.Request{Body: &orrerypb.Request_CancelBackfill{CancelBackfill: &orrerypb.CancelBackfill{Id: all[0].GetId(), Running: s.Running}}}
+	}
+	for _, x := range r.GetExecutions() {
+		if s.Verb == scenario.StepRelease && (x.GetHeld() != "" || len(x.GetWaitsFor()) > 0) {
+			return &orrerypb.Request{Body: &orrerypb.Request_Release{Release: &orrerypb.Release{Execution: x.GetId()}}}
+		}
+	}
+	i := slices.IndexFunc(r.GetExecutions(), func(x *orrerypb.ExecutionRecord) bool {
+		return orrery.State(x.GetState()) == orrery.StateClosed && orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSkipped
+	})
+	if i < 0 {
+		return nil
+	}
+	return &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: &orrerypb.Repair{Execution: r.GetExecutions()[i].GetId(), Done: s.Done, Results: Values(s.Values)}}}
+}

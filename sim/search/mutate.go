@@ -74,6 +74,9 @@ func (m *mutator) half() bool { return netsim.PPM(m.chance, netsim.Million/2) }
 // rarely is true one time in eight.
 func (m *mutator) rarely() bool { return netsim.PPM(m.chance, netsim.Million/8) }
 
+// percent is true p times in a hundred.
+func (m *mutator) percent(p int) bool { return m.below(100) < p }
+
 // below draws a number in [0, n).
 func (m *mutator) below(n int) int { return int(netsim.Below(m.chance, uint64(n))) }
 

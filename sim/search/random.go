@@ -1,109 +1,82 @@
 package search
 
 import (
+	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Random draws a scenario from the whole language: members, jobs with their options, clients, steps and faults. Each
-// group of [extras] is in half of them. The workload fits its cluster, so any broken promise is worth investigating. Equal
-// salts give equal scenarios, and all pass check.
+// Random draws a scenario from the whole language: members, jobs with their options, clients, steps and faults. For every
+// third salt it is [Faultless]. Most others end in a heal core, if they have servers to spare. Equal salts give equal scenarios, and all pass check, which must accept some.
 func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
-	s := randomBase(salt, check)
-	for _, e := range []extras{dateLines, runLines, scopeLines, pingLines} {
-		s = e.addTo(s, salt, check)
+	if salt%3 == 0 {
+		return Faultless(salt, check)
 	}
-	return s
-}
-
-func randomBase(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
 	m := &mutator{chance: netsim.Stream(salt, "random")}
+	members := scenario.Members{Servers: one(m, []int{1, 3, 3, 5}), Agents: m.below(4)}
 	for {
-		s, err := scenario.Parse(fmt.Sprintf("random-%d", salt), []byte(m.cluster()+m.jobs()+m.clients()))
-		if err != nil {
-			continue // options that exclude each other
-		}
-		m.s = s
-		for range m.below(7) {
-			s.Faults = append(s.Faults, m.drawFault())
-		}
-		for range m.below(3) {
-			m.addStep()
-		}
-		if s.Check() == nil && check(s) == nil {
-			return s
-		}
-	}
-}
-
-func (m *mutator) cluster() string {
-	servers, agents := 1+2*m.below(3), m.below(4)
-	lines := []string{
-		fmt.Sprintf("members %d servers, %d agents", servers, agents),
-		fmt.Sprintf("lasts %dm", 2+m.below(9)),
-	}
-	for i := range servers + agents {
+		text := m.drawWorkload(members, time.Duration(2+m.below(5))*time.Minute, one(m, []int{30, 60, 100})) + m.settings() + m.clients()
 		if m.half() {
-			lines = append(lines, fmt.Sprintf("tag m%d role=%s", i+1, one(m, roles)))
+			text += m.choose(silence)
 		}
+		if !m.parse(salt, text) {
+			continue
+		}
+		for range 1 + m.below(5) {
+			m.s.Faults = append(m.s.Faults, m.drawFault())
+		}
+		if members.Servers >= 3 && m.percent(75) {
+			m.healCore()
+		}
+		m.finishUpgrade()
+		if m.s.Check() == nil && check(m.s) == nil {
+			return m.s
+		}
+	}
+}
+
+// Faultless draws a small scenario without faults or random clients. Its three to seven jobs combine many features, and steps
+// edit them while work waits. It starts in any of a dozen zones between 2024 and 2040, mostly just before a midnight or a DST change.
+// Equal salts give equal scenarios, and all pass check, which must accept some.
+func Faultless(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
+	m := &mutator{chance: netsim.Stream(salt, "faultless")}
+	members := scenario.Members{Servers: 1, Agents: 1 + m.below(3)}
+	if m.rarely() {
+		members = scenario.Members{Servers: 3, Agents: m.below(2)}
+	}
+	for {
+		if m.parse(salt, m.drawWorkload(members, time.Duration(2+m.below(4))*time.Minute, 100)+m.settings()) && check(m.s) == nil {
+			return m.s
+		}
+	}
+}
+
+// parse makes text the scenario, and reports whether it is valid.
+func (m *mutator) parse(salt uint64, text string) bool {
+	s, err := scenario.Parse(fmt.Sprintf("random-%d", salt), []byte(text))
+	m.s = s
+	return err == nil
+}
+
+var settings = []string{
+	"lost-after {25s|1m}", "misfire-after {5s|20s}", "heartbeat {500ms|2s}", "max-clock-skew {1s|5s}", "history-max-bytes 65536",
+	"history-max-age 1m", "requests-kept 10", "requests-max-age 1m", "dkron-placement", "compat {dkron|none}", "notify-when {missed|slow|all}",
+}
+
+// settings draws the line of the cluster's settings, which has each with a probability of one in eight.
+func (m *mutator) settings() (text string) {
+	for _, setting := range settings {
 		if m.rarely() {
-			lines = append(lines, fmt.Sprintf("slots m%d %d", i+1, 1+m.below(4)))
+			text += " " + m.choose(setting)
 		}
 	}
-	if settings := m.options(0, settings); settings != "" {
-		lines = append(lines, "cluster"+settings)
+	if text == "" {
+		return ""
 	}
-	return strings.Join(lines, "\n") + "\n"
-}
-
-var roles = []string{"web", "db"}
-
-// The values of the options, by the word that begins them.
-var (
-	settings = []string{
-		"lost-after 25s|1m", "misfire-after 5s|20s", "heartbeat 500ms|2s", "max-clock-skew 1s|5s", "history-max-bytes 65536",
-		"history-max-age 1m", "requests-kept 10", "requests-max-age 1m", "dkron-placement", "compat dkron", "notify-when missed|slow|all",
-	}
-	jobOptions = []string{
-		"takes 100ms|1s|500ms..4s|3s..15s", "fails 20%|first 1|always", "ignores term", "output 200|5000",
-		"retries 1|2|3", "backoff 1s|2s factor 3 max 10s|500ms jitter 50%", "retry-on same|different", "retry-after failure|lost",
-		"overlap skip|replace|allow max-parallel 1|allow max-parallel 3|queue|queue queue-limit 3|queue queue-limit 2 queue-keep latest",
-		"priority 10|-10", "misfire skip|all|all misfire-max 2", "misfire-window 30s|2m", "timeout 2s|10s", "deadline 5s|20s|1m",
-		"start-deadline 2s|15s|1m", "slow-after 5s", "kill-grace 1s|3s", "delivery exclusive|at-least-once", "on-lost retry|fail|wait",
-		"on role=web|role=db|role=web:2|server=false", "everywhere", "zone Europe/Berlin|America/New_York", "gap skip", "repeat both|last",
-		"starts-at 20s|1m", "expires 1m|3m", "disabled", "ephemeral", "history 1|5", "compat dkron|none",
-	}
-	schedules = []string{
-		"every 2s", "every 5s", "every 10s", "every 30s", "every 1m", `cron "*/15 * * * * *"`, `cron "0 * * * * *"`, `cron "7,37 */2 * * * *"`,
-		"at 30s", "at 1m", "at 100s", "manually",
-	}
-)
-
-// options draws some options of a table, each with a probability of one in eight, or one half for the first few.
-func (m *mutator) options(often int, table []string) (text string) {
-	for i, option := range table {
-		if m.rarely() || i < often && m.half() {
-			word, values, _ := strings.Cut(option, " ")
-			text += " " + strings.TrimSpace(word+" "+one(m, strings.Split(values, "|")))
-		}
-	}
-	return text
-}
-
-func (m *mutator) jobs() string {
-	var lines []string
-	for i := range 1 + m.below(6) {
-		schedule := one(m, schedules)
-		if i > 0 && m.rarely() {
-			schedule = fmt.Sprintf("after job%d on %s", 1+m.below(i), one(m, []string{"success", "failure", "always", "lost"}))
-		}
-		lines = append(lines, fmt.Sprintf("job job%d %s%s", i+1, schedule, m.options(2, jobOptions)))
-	}
-	return strings.Join(lines, "\n") + "\n"
+	return "cluster" + text + "\n"
 }
 
 func (m *mutator) clients() string {
@@ -119,7 +92,7 @@ func (m *mutator) clients() string {
 
 var lengths = []time.Duration{300 * time.Millisecond, 1500 * time.Millisecond, 6 * time.Second, 20 * time.Second}
 
-// drawFault draws any fault that a swarm could.
+// drawFault draws a fault of any kind.
 func (m *mutator) drawFault() scenario.Fault {
 	f := scenario.Fault{Verb: one(m, scenario.FaultVerbs())}
 	f.When = m.drawWhen(f.Verb)
@@ -129,6 +102,56 @@ func (m *mutator) drawFault() scenario.Fault {
 	m.aim(&f)
 	scenario.Strengthen(&f, m.below)
 	return f
+}
+
+// silence is a fault that outlasts lost_after, and a job whose attempts it is likely to hit.
+const silence = `job long every 8s takes 20s..30s start-deadline 10s retries 2 on-lost {retry|retry|fail|wait} delivery {exclusive|at-least-once}
+at 30s..80s {{power-loss|crash|pause} {any|any|leader}|partition {any|leader} > rest|clog rest > any} for 35s..90s
+`
+
+// healCore ends the scenario in a heal core. Up to three more faults hit the members outside it, and never end.
+func (m *mutator) healCore() {
+	var core, outside []scenario.Target
+	servers, first := m.s.Members.Servers, m.below(m.s.Members.Servers)
+	for i, name := range m.s.Members.Names() {
+		if i < servers && (i+first)%servers <= servers/2 || i >= servers && m.half() {
+			core = append(core, scenario.Target(name))
+		} else {
+			outside = append(outside, scenario.Target(name))
+		}
+	}
+	for range 1 + m.below(3) {
+		f, victim := m.drawFault(), []scenario.Target{one(m, outside)}
+		f.When, f.For = scenario.When{Kind: scenario.At, Span: scenario.Exactly(m.duration(0, m.s.Lasts))}, scenario.Range{}
+		switch {
+		case scenario.HitsLinks(f.Verb):
+			f.Targets, f.Others, f.Cut = victim, []scenario.Target{one(m, []scenario.Target{scenario.Rest, scenario.Rest, one(m, core)})}, cmp.Or(f.Cut, scenario.CutBoth)
+			if m.half() {
+				f.Targets, f.Others = f.Others, f.Targets
+			}
+		case scenario.HitsMembers(f.Verb):
+			f.Targets = victim
+		}
+		m.s.Faults = append(m.s.Faults, f)
+	}
+	m.s.Faults = append(m.s.Faults, scenario.Fault{When: scenario.When{Kind: scenario.At, Span: scenario.Exactly(m.s.Lasts)}, Verb: scenario.Heal, Core: true, Targets: core})
+}
+
+// finishUpgrade upgrades all members if any is upgraded, since the reference scheduler knows only this release. That is
+// near the end, or before the first fault that never ends.
+func (m *mutator) finishUpgrade() {
+	at, upgrades := m.s.Lasts-20*time.Second, false
+	for _, f := range m.s.Faults {
+		if f.Verb == scenario.Upgrade {
+			upgrades = true
+		} else if f.When.Kind == scenario.At && f.For == (scenario.Range{}) {
+			at = min(at, max(f.When.Span.Lo-10*time.Second, time.Second))
+		}
+	}
+	if upgrades {
+		when := scenario.When{Kind: scenario.At, Span: scenario.Exactly(at)}
+		m.s.Faults = append(m.s.Faults, scenario.Fault{When: when, Verb: scenario.Upgrade, Targets: []scenario.Target{scenario.All}})
+	}
 }
 
 // drawFor draws the duration of a fault, rarely without an end.

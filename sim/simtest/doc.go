@@ -28,7 +28,7 @@
 // When the property returns, the world is healed and settles, the checks run once more, and all
 // promises of the product are checked. To leave one out, add a scenario line such as
 //
-//	waive calm because "the network of this test is never quiet"
+//	waive cluster-settles because "the network of this test is never quiet"
 //
 // # When it fails
 //

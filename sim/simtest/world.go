@@ -269,7 +269,7 @@ func requireKept(t *rapid.T, r *sim.Result) {
 	}
 	for _, v := range r.Verdicts {
 		for _, e := range v.Evidence {
-			t.Logf("%s: %s", v.Promise, e.Text)
+			t.Logf("%s: %s", promise.Title(v.Promise), e.Text)
 		}
 	}
 	if r.MustFail {
@@ -281,7 +281,7 @@ func requireKept(t *rapid.T, r *sim.Result) {
 func firstBroken(r *sim.Result) string {
 	for _, v := range r.Verdicts {
 		if !v.Kept() {
-			return fmt.Sprintf("promise %s is broken: %s", v.Promise, v.Evidence[0].Text)
+			return fmt.Sprintf("promise %s is broken: %s", promise.Title(v.Promise), v.Evidence[0].Text)
 		}
 	}
 	return ""

@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // loopbackNetwork is the system's network, except that a listener on all addresses silently listens on
@@ -56,7 +56,7 @@ func (f front) Addr() net.Addr {
 
 const token = "Authorization: Bearer of a test"
 
-var tokenLine = httpapi.TokenLine("test", "admin", "of a test")
+var tokenLine = auth.TokenLine("test", "admin", "of a test")
 
 // The configuration after a reload is validated as a whole, against the address that is really open.
 func TestReloadCannotExposeAPI(t *testing.T) {
@@ -86,7 +86,7 @@ func TestReloadCannotExposeAPI(t *testing.T) {
 				}
 				save(t, file, tokenLine)
 			}
-			r.reload <- devConfig(t, "--tag", "zone=new", "--api-token", httpapi.TokenLine("other", "read", "of another"))
+			r.reload <- devConfig(t, "--tag", "zone=new", "--api-token", auth.TokenLine("other", "read", "of another"))
 			r.until("other token", func() bool {
 				code, text := r.ask("GET", "/v1/members", nil, "Authorization: Bearer of another")
 				return code == http.StatusOK && strings.Contains(text, "zone")

@@ -17,9 +17,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
 // Options are the options of an agent.
@@ -70,7 +71,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	for {
-		if err := runOnce(ctx, &o); !errors.Is(err, errMoved) {
+		if err := runOnce(ctx, &o); !errors.As(err, new(movedError)) && !errors.Is(err, gossip.ErrSameIncarnation) {
 			return err
 		}
 	}
@@ -113,8 +114,12 @@ func (m *member) serve(ctx context.Context) error {
 		case <-poll:
 		case <-m.leaveChanged:
 		case err := <-m.failures:
-			if err == errMoved {
-				m.move()
+			if moved, ok := err.(movedError); ok {
+				m.leaveFormerCluster(moved.cluster)
+			}
+			if errors.Is(err, gossip.ErrSameIncarnation) {
+				m.log.Warn("restarting with a new incarnation", "why", err)
+				return cmp.Or(m.dir.Disown(time.Now()), err)
 			}
 			return err
 		case order := <-m.opts.Orders:
@@ -168,7 +173,7 @@ func (m *member) openAddress(ctx context.Context) error {
 	if host, err = resolve(ctx, host); err != nil {
 		return fmt.Errorf("bind-addr: %w", err)
 	}
-	if m.key == nil && !m.cfg.Insecure && !httpapi.IsLoopback(host) {
+	if m.key == nil && !m.cfg.Insecure && !auth.IsLoopback(host) {
 		return fmt.Errorf("bind-addr %s: without encrypt, anyone who reaches it could run commands: expected a secret, loopback, or insecure: true", address)
 	}
 	m.bindHost, m.bindPort = host, port
@@ -210,7 +215,7 @@ func (m *member) exposureWarning() string {
 		return fmt.Sprintf("anyone who reaches %s, or the gossip and RPC ports, may run commands on all members: insecure is set", api)
 	case m.web.tokens > 0 || m.file.get().Scoped:
 		return ""
-	case httpapi.IsLoopback(m.web.listener.Addr().String()):
+	case auth.IsLoopback(m.web.listener.Addr().String()):
 		return fmt.Sprintf("every user of this machine may run commands on all members: %s requires no token", api)
 	}
 	return fmt.Sprintf("anyone who reaches %s may run commands on all members: allow-anonymous is set", api)

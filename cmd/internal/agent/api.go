@@ -14,11 +14,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
 )
 
 // apiServer serves the API to clients.
@@ -31,7 +32,7 @@ type apiServer struct {
 
 func (m *member) openAPI(ctx context.Context) error { return m.serveAPI(ctx, backend{m}, nil) }
 
-// serveAPI opens the API for b. out is why the member is not in a cluster, or nil.
+// serveAPI opens the API for b. out is the reason why the member is outside its cluster, or nil if it is not.
 func (m *member) serveAPI(ctx context.Context, b httpapi.Backend, out error) error {
 	tokens, err := tokensOf(m.cfg)
 	if err != nil {
@@ -55,7 +56,7 @@ func (m *member) serveAPI(ctx context.Context, b httpapi.Backend, out error) err
 	}
 	m.onClose(m.web.close)
 	// The actual address counts, whatever the configuration says.
-	if err := httpapi.CheckExposure(m.web.listener.Addr().String(), len(tokens), m.cfg.Insecure, m.cfg.AllowAnonymous); err != nil {
+	if err := auth.CheckExposure(m.web.listener.Addr().String(), len(tokens), m.cfg.Insecure, m.cfg.AllowAnonymous); err != nil {
 		return err
 	}
 	if cert != nil {
@@ -68,32 +69,32 @@ func (m *member) serveAPI(ctx context.Context, b httpapi.Backend, out error) err
 	return nil
 }
 
-func (m *member) apiOptions(tokens []httpapi.Token, out error) httpapi.Options {
+func (m *member) apiOptions(tokens []auth.Token, out error) httpapi.Options {
 	var metrics http.Handler
 	if m.cfg.EnablePrometheus {
 		metrics = m.observer.Metrics.Handler()
 	}
 	proxies, _ := m.cfg.Proxies() // checked with the configuration
 	return httpapi.Options{
-		Out: out, TrustedProxies: proxies, Withheld: task.Withheld(os.Environ(), m.cfg.JobEnv),
+		NoCluster: out, TrustedProxies: proxies, Withheld: task.Withheld(os.Environ(), m.cfg.JobEnv),
 		Tokens: tokens, Scoped: m.file.get().Scoped, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
 		MaxBody: int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
 		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.withAudit(m.logger("api")), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
 	}
 }
 
-func tokensOf(c config.Config) ([]httpapi.Token, error) {
+func tokensOf(c config.Config) ([]auth.Token, error) {
 	lines, err := c.Tokens()
 	if err != nil {
 		return nil, fmt.Errorf("api-token-file: %w", err)
 	}
-	tokens := make([]httpapi.Token, len(lines))
+	tokens := make([]auth.Token, len(lines))
 	for i, line := range lines {
-		if tokens[i], err = httpapi.ParseToken(line); err != nil {
+		if tokens[i], err = auth.ParseToken(line); err != nil {
 			return nil, err
 		}
 	}
-	return tokens, httpapi.CheckTokens(tokens)
+	return tokens, auth.CheckTokens(tokens)
 }
 
 // hostsOf returns the host names that the operator uses for members.
@@ -103,7 +104,7 @@ func hostsOf(c config.Config) []string {
 		hosts = append(hosts, external.Hostname())
 	}
 	for _, address := range slices.Concat([]string{c.HTTPAddr, c.AdvertiseAddr}, c.Join, c.RetryJoin) {
-		if host := hostOf(address); httpapi.CheckHost(host) == nil {
+		if host := hostOf(address); auth.CheckHost(host) == nil {
 			hosts = append(hosts, host)
 		}
 	}

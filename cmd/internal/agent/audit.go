@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/syslog"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/syslog"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 // withAudit returns a logger that also sends its audit lines to audit-to, if that is set.
 func (m *member) withAudit(log *slog.Logger) *slog.Logger {
 	address, err := syslog.ParseAddress(m.cfg.AuditTo)
-	if err != nil { // the configuration is checked, so it is empty
+	if err != nil { // the configuration was checked, so audit-to is empty
 		return log
 	}
 	forwarder := syslog.Forward(syslog.Receiver{Address: address, Network: m.opts.Network, TLS: m.cfg.AuditTLS}, m.logger("audit"))
@@ -40,7 +40,8 @@ func (m *member) withAudit(log *slog.Logger) *slog.Logger {
 	return slog.New(auditTee{log.Handler(), audit.WithAttrs([]slog.Attr{slog.String("member", m.name)})})
 }
 
-// auditTee copies audit lines to a second handler. The API writes them to its own logger, never to a derived one.
+// auditTee copies audit lines to a second handler. The API writes audit lines to its own logger, never to a
+// derived logger.
 type auditTee struct {
 	slog.Handler
 	audit slog.Handler

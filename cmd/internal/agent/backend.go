@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -22,12 +23,12 @@ type backend struct{ *member }
 
 var _ httpapi.Backend = backend{}
 
-func (b backend) Self() httpapi.Self {
-	return httpapi.Self{Name: b.name, Version: b.opts.Version, Server: b.cfg.Server, Serf: b.gossip.Stats(), Tags: b.gossip.Self().Tags}
+func (b backend) Self() gateway.Self {
+	return gateway.Self{Name: b.name, Version: b.opts.Version, Server: b.cfg.Server, Serf: b.gossip.Stats(), Tags: b.gossip.Self().Tags}
 }
 
 func (b backend) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-	return b.host.AskInTurn(ctx, r, func() { httpapi.Sent(ctx) })
+	return b.host.AskInTurn(ctx, r, func() { gateway.Sent(ctx) })
 }
 
 func (b backend) Members() []api.Member {
@@ -77,8 +78,8 @@ func (b backend) divergedError() error {
 	return orrery.Errorf(orrery.Unavailable, "the state of %s has diverged from that of the other servers", b.name)
 }
 
-func (b backend) Standing() httpapi.Standing {
-	s := httpapi.Standing{CaughtUp: b.raft == nil || b.raft.CaughtUp() && !b.replica.hasDiverged(), ClockAhead: b.observer.ClockAhead(), Comparison: b.replica.report()}
+func (b backend) Standing() gateway.Standing {
+	s := gateway.Standing{CaughtUp: b.raft == nil || b.raft.CaughtUp() && !b.replica.hasDiverged(), ClockAhead: b.observer.ClockAhead(), Comparison: b.replica.report()}
 	if s.Leader, s.Since = b.leader.current(); s.Leader == "" {
 		s.Waits = b.noLeaderReason()
 	}

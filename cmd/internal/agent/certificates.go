@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 )
 
 // expiryWarning is how long before its expiry a certificate is reported: enough to order a new one.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 )
 
 // A certificate that expires soon is reported until its file is replaced.

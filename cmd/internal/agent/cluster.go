@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +12,7 @@ import (
 
 // syncClusterID records the id of this server's cluster and gossips it. A server whose log was wiped
 // has none. If an earlier release bootstrapped the cluster, the id from its leader counts until the
-// log has one.
+// log has an id.
 func (m *member) syncClusterID() {
 	was := m.file.get().Cluster
 	id := m.raft.Cluster()
@@ -42,15 +41,18 @@ func (m *member) retired(info gossip.Info) bool {
 // count from the start, so the agent's state is invalid there. The agent then ends the attempts of
 // the old cluster and restarts as a new incarnation.
 
-// errMoved ends an incarnation of the agent and makes Run start the next.
-var errMoved = errors.New("the servers belong to another cluster")
+// movedError ends an incarnation of the agent and makes Run start the next, in another cluster.
+type movedError struct{ cluster string }
 
-// moveDelay is how long an agent's servers must be unreachable before it moves to another cluster,
-// unless they have moved there themselves. It is longer than a restart, as moving ends all attempts.
+func (movedError) Error() string { return "the servers belong to another cluster" }
+
+// moveDelay is how long an agent's servers must be unreachable before the agent moves to another
+// cluster. It moves at once if the servers have moved there themselves. It is longer than a restart,
+// as moving ends all attempts.
 const moveDelay = time.Minute
 
-// nextCluster returns the id of the cluster that an agent should belong to. away is how long the
-// current one has had no live server.
+// nextCluster returns the id of the cluster that an agent should belong to. away is how long its
+// current cluster has had no live server.
 func nextCluster(own string, members []gossip.Info, away time.Duration) string {
 	next, listed := "", false
 	for _, m := range members {
@@ -78,7 +80,7 @@ func hasLiveServer(cluster string, members []gossip.Info) bool {
 	return false
 }
 
-// sameOrigin reports whether after is the cluster before, recovered from a lost quorum.
+// sameOrigin reports whether two cluster ids differ at most by recoveries from a lost quorum.
 func sameOrigin(before, after string) bool {
 	origin, _, _ := strings.Cut(before, "-")
 	same, _, _ := strings.Cut(after, "-")
@@ -101,8 +103,7 @@ func (m *member) followCluster() {
 	case sameOrigin(own, next):
 		m.setCluster(next)
 	default:
-		m.nextCluster = next
-		m.fail(errMoved)
+		m.fail(movedError{next})
 	}
 }
 
@@ -110,11 +111,11 @@ func (m *member) setCluster(cluster string) {
 	m.save("after a restart this agent will follow any cluster", func(n *memberState) { n.Cluster = cluster })
 }
 
-// move ends and forgets the attempts of a cluster that is gone.
-func (m *member) move() {
+// leaveFormerCluster ends and forgets the attempts of a cluster that is gone.
+func (m *member) leaveFormerCluster(next string) {
 	m.log.Warn("the servers now belong to another cluster: joining it and ending the attempts of the old one",
-		"attempts", m.executor.Count(), "was", m.file.get().Cluster, "is", m.nextCluster)
+		"attempts", m.executor.Count(), "was", m.file.get().Cluster, "is", next)
 	m.endAttempts()
 	m.executor.ForgetEnded()
-	m.setCluster(m.nextCluster)
+	m.setCluster(next)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 )
 
 // A server that already has a cluster does not join another one, and says why. Neither loses data.

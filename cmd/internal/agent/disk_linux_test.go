@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // smallDisk returns a new disk, and functions that fill it and free it again.
@@ -21,7 +22,7 @@ func smallDisk(t *testing.T, size string) (dir string, fill, free func()) {
 	t.Helper()
 	dir = t.TempDir()
 	if err := unix.Mount("none", dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Skip("only root may mount: ", err)
+		longtest.Missing(t, "root", err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
 	filler := filepath.Join(dir, "filler")

@@ -11,11 +11,12 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -52,8 +53,8 @@ func persistentDir(c config.Config) string {
 	return c.DataDir
 }
 
-// join records that the member has joined again. It may have a new name, unless it is the only
-// server that could remove the old one from its log.
+// join records that the member has joined again. The member may have a new name, unless it is the
+// only server: no other could remove the old name from the log.
 func (m *memberFile) join(c config.Config) error {
 	was := m.get().Name
 	name := cmp.Or(c.NodeName, was)
@@ -112,7 +113,7 @@ type leftBackend struct {
 	join chan struct{}
 }
 
-func (a leftBackend) Self() httpapi.Self    { return httpapi.Self{Name: a.self} }
+func (a leftBackend) Self() gateway.Self    { return gateway.Self{Name: a.self} }
 func (a leftBackend) Leader() string        { return "" }
 func (a leftBackend) Members() []api.Member { return nil }
 
@@ -120,8 +121,8 @@ func (a leftBackend) Ready() error {
 	return orrery.Errorf(orrery.Unavailable, "%s left its cluster on %s; to bring it back: orrery member join", a.self, a.left.Format(time.RFC3339))
 }
 
-func (a leftBackend) Standing() httpapi.Standing {
-	return httpapi.Standing{Since: a.left, Waits: a.Ready().Error()}
+func (a leftBackend) Standing() gateway.Standing {
+	return gateway.Standing{Since: a.left, Waits: a.Ready().Error()}
 }
 
 func (a leftBackend) Join(context.Context) error {
@@ -129,8 +130,8 @@ func (a leftBackend) Join(context.Context) error {
 	return nil
 }
 
-// refuseStaleRead refuses reads of other members while this server is catching up and would answer
-// from an old or empty state, so they ask another one. The local API checks this itself.
+// refuseStaleRead refuses other members' reads while this server is catching up and would answer
+// from an old or empty state. They then ask another server. The local API checks this itself.
 func (m *member) refuseStaleRead(request *orrerypb.ClientRequest) bool {
 	if m.raft == nil || !actors.IsLocalRead(request.GetRequest()) || m.raft.CaughtUp() {
 		return false

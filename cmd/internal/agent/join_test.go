@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // persistentConfig returns the configuration of a single server with persistent data.
@@ -192,6 +192,10 @@ func TestDuplicateName(t *testing.T) {
 	second.opens()
 	taken := "another member at " + one.BindAddr + " has the name"
 	second.until("report of the name conflict", func() bool {
+		select {
+		case second.api = <-second.ready: // if both started within one second, it restarts with another port
+		default:
+		}
 		ready, why := second.isReady()
 		return !ready && strings.Contains(why, taken)
 	})

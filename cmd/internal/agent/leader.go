@@ -8,10 +8,10 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -25,7 +25,7 @@ type leaderTracker struct {
 	leaderTerm uint64    // the last term with a known leader
 }
 
-// update records a leader, and reports whether it is the first known one of its term.
+// update records a leader, and reports whether it is the first leader known for its term.
 func (l *leaderTracker) update(term uint64, name string) (first bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,8 +55,8 @@ func (l *leaderTracker) current() (name string, since time.Time) {
 	return l.name, l.since
 }
 
-// never reports whether this member has not known any leader since it started.
-func (l *leaderTracker) never() bool {
+// neverKnown reports whether this member has not known any leader since it started.
+func (l *leaderTracker) neverKnown() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.leaderTerm == 0
@@ -91,7 +91,7 @@ func warnNoLeader(ctx context.Context, leader *leaderTracker, reason func() stri
 		}
 		name, since := leader.current()
 		grace := noLeaderGrace
-		if leader.never() {
+		if leader.neverKnown() {
 			grace = time.Second
 		}
 		if name != "" || time.Since(since) < grace {

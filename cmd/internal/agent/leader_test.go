@@ -15,12 +15,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
-	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -81,7 +81,7 @@ func TestLeaderIsReportedOncePerTerm(t *testing.T) {
 			{4, "b", true, "b", 7, false},
 		} {
 			news := l.update(c.term, c.name)
-			if leads, since := l.current(); news != c.news || leads != c.leads || i > 0 && !since.Equal(begin.Add(time.Duration(c.since)*time.Hour)) || l.never() != c.neverKnown {
+			if leads, since := l.current(); news != c.news || leads != c.leads || i > 0 && !since.Equal(begin.Add(time.Duration(c.since)*time.Hour)) || l.neverKnown() != c.neverKnown {
 				t.Errorf("after %+v: news %t, %q leads since %v", c, news, leads, since.Sub(begin))
 			}
 			time.Sleep(time.Hour)

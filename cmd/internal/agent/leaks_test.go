@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // Values that the API hides from readers appear in no log line, event, metric, audit entry or masked

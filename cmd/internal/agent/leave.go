@@ -83,8 +83,8 @@ func (m *member) announceDrain() {
 	m.host.Post(actors.ExecutorName, actors.Drain{Undo: !yes})
 }
 
-// mayLeave reports whether a leaving member need not wait for its attempts any longer: its
-// leader knows that it drains and has all results, or `stop` allows it.
+// mayLeave reports whether a leaving member can stop waiting for its attempts: its leader knows
+// that it drains and has all results, or `stop` allows it.
 func (m *member) mayLeave() bool {
 	m.mu.Lock()
 	now, since := m.leaveNow, time.Since(m.leaving)
@@ -115,7 +115,7 @@ func (m *member) leave() {
 	m.endAttempts()
 	m.handOver()
 	m.gossip.Leave()
-	if m.raft != nil && !m.alone() {
+	if m.raft != nil && !m.isOnlyServer() {
 		m.await("removal from raft", handoverTimeout, func() bool { return !m.isVoter() })
 	}
 	m.save("after a restart this member will leave again", func(n *memberState) {
@@ -132,7 +132,7 @@ const drainTimeout = 3 * time.Second
 // never knew a leader has no attempts.
 func (m *member) drain() {
 	m.host.Post(actors.ExecutorName, actors.Drain{})
-	if m.leader.never() {
+	if m.leader.neverKnown() {
 		return
 	}
 	for end := time.Now().Add(drainTimeout); !m.drained.Load(); time.Sleep(5 * time.Millisecond) {

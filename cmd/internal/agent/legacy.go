@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// fromOlderLeader translates an attempt that a leader before release 1.0.0 has sent, and returns any other as it is.
-// Such a leader names neither the cluster nor a date, and all its jobs are legacy.
+// fromOlderLeader translates an attempt that a leader before release 1.0.0 has sent, and returns other attempts
+// unchanged. Such a leader names neither the cluster nor a date, and all its jobs are legacy.
 func fromOlderLeader(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 	if run.GetCluster() != "" || run.GetDate() != 0 {
 		return run

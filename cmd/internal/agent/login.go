@@ -3,8 +3,8 @@ package agent
 import (
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/login"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
 )
 
 // prepareLogin gives the API its identity provider, if one is configured. That needs no connection.
@@ -15,7 +15,7 @@ func (m *member) prepareLogin(next config.Config) (func(), error) {
 	}
 	return func() {
 		if provider.Issuer != "" {
-			m.api.SetProvider(login.New(provider, m.opts.Network), next.ExternalURL, next.LoginLasts)
+			m.api.Gate.SetProvider(login.New(provider, m.opts.Network), next.ExternalURL, next.LoginLasts)
 		}
 	}, nil
 }

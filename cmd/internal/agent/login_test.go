@@ -9,8 +9,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/login/logintest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login/logintest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 func TestANewClientSecretNeedsNoRestart(t *testing.T) {

@@ -22,28 +22,28 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/disk"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
-	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
-	"github.com/orrery-scheduler/orrery/cmd/internal/telemetry"
-	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
-	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
 	"github.com/orrery-scheduler/orrery/cmd/internal/watch"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// slotsPerCore is the default number of concurrent attempts per core.
-const slotsPerCore = 4
+// capacityPerCore is the default number of concurrent attempts per core.
+const capacityPerCore = 4
 
 // member contains the parts of one incarnation of an agent, in the order of opening. They are closed
 // in reverse.
@@ -82,8 +82,7 @@ type member struct {
 	api       *httpapi.API
 	web       *apiServer
 
-	serverSeen  time.Time // when a server of this agent's cluster was last alive
-	nextCluster string    // the cluster that it moves to
+	serverSeen time.Time // when a server of this agent's cluster was last alive
 
 	leader         leaderTracker
 	membersChanged chan struct{} // gossip has changed
@@ -165,7 +164,7 @@ func (m *member) openDisk(context.Context) (err error) {
 	if m.file, err = openMemberFile(persistentDir(m.cfg)); err != nil {
 		return err
 	}
-	if !m.cfg.Dev && (m.dir.HasNotes() || m.dir.Used() && m.file.get().Name == "") { // that release has no member file
+	if !m.cfg.Dev && (m.dir.HasNotes() || m.dir.Used() && m.file.get().Name == "") { // the first release has no member file
 		m.save("after a restart, a downgrade to the first release may run jobs twice", func(n *memberState) { n.FirstRelease = true })
 	}
 	m.one.active = m.file.get().FirstRelease
@@ -232,7 +231,7 @@ func (m *member) gossipConfig() gossip.Config {
 	return gossip.Config{
 		Name: m.name, Incarnation: m.incarnation, Server: m.cfg.Server, Expect: m.cfg.BootstrapExpect,
 		Tags: m.cfg.Tags, Cluster: m.file.get().Cluster, Datacenter: m.cfg.Datacenter, Region: m.cfg.Region,
-		Executors: m.executors, Slots: m.slots(), Version: m.opts.Version, RPC: m.advertisedRPC(),
+		Executors: m.executors, Slots: m.capacity(), Version: m.opts.Version, RPC: m.advertisedRPC(),
 		Bind: net.JoinHostPort(m.bindHost, m.bindPort), Advertise: m.cfg.AdvertiseAddr, Key: m.key, Profile: m.cfg.Profile,
 		Join: m.cfg.Join, RetryJoin: m.cfg.RetryJoin, RetryInterval: m.cfg.RetryInterval, RetryMax: m.cfg.RetryMax,
 		Lost: m.cfg.SerfReconnectTimeout, Remember: filepath.Join(m.cfg.DataDir, "members"),
@@ -311,7 +310,7 @@ func (m *member) raftConfig() raftlog.Config {
 	return raftlog.Config{
 		Self: m.name, Address: m.gossip.Self().RPC, Dir: dir, Stream: m.transport.Raft(), Named: true,
 		Expect: m.cfg.BootstrapExpect, Multiplier: m.cfg.RaftMultiplier, DeadAfter: raftlog.DefaultDeadAfter, Cluster: m.file.get().Cluster,
-		Deliver: m.committed, Failed: m.fail, Watch: m.watch(), SnapshotEvery: m.snapshotEvery(), Log: m.logger("raft"),
+		Deliver: m.committed, Failed: m.fail, Watch: m.raftWatch(), SnapshotEvery: m.snapshotEvery(), Log: m.logger("raft"),
 	}
 }
 
@@ -376,7 +375,7 @@ func (m *member) openSources(context.Context) error {
 	return nil
 }
 
-// resources returns what the member has, other than slots.
+// resources returns the member's resources, other than its slots.
 func (m *member) resources() map[string]int64 {
 	all := map[string]int64{orrery.ResourceCPU: int64(runtime.NumCPU()), orrery.ResourceMemory: host.Memory()}
 	given, _ := m.cfg.Amounts() // the configuration was checked
@@ -384,7 +383,7 @@ func (m *member) resources() map[string]int64 {
 	return all
 }
 
-func (m *member) slots() int { return cmp.Or(m.cfg.Slots, slotsPerCore*runtime.NumCPU()) }
+func (m *member) capacity() int { return cmp.Or(m.cfg.Slots, capacityPerCore*runtime.NumCPU()) }
 
 // ports returns the actors' ports.
 func (m *member) ports() actors.Ports {
@@ -395,7 +394,7 @@ func (m *member) ports() actors.Ports {
 		Membership: m.gossip,
 		Sources:    m.sources,
 		Executor: actors.ExecutorBoot{
-			Processes: m.found, Former: m.former, Lineage: m.dir.Lineage(), Slots: m.slots(), Resources: m.resources(), Executors: m.executors,
+			Processes: m.found, Former: m.former, Lineage: m.dir.Lineage(), Slots: m.capacity(), Resources: m.resources(), Executors: m.executors,
 			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(), RunAs: m.cfg.RunAs, Scoped: m.file.get().Scoped,
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{
@@ -467,7 +466,7 @@ func (m *member) await(what string, timeout time.Duration, done func() bool) {
 
 // handOver transfers leadership.
 func (m *member) handOver() {
-	if m.raft == nil || m.alone() {
+	if m.raft == nil || m.isOnlyServer() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), handoverTimeout)
@@ -477,8 +476,8 @@ func (m *member) handOver() {
 	}
 }
 
-// alone reports whether this is the only raft server.
-func (m *member) alone() bool { return len(m.raft.Servers()) < 2 }
+// isOnlyServer reports whether this is the only raft server.
+func (m *member) isOnlyServer() bool { return len(m.raft.Servers()) < 2 }
 
 // isVoter reports whether this server is in the raft configuration.
 func (m *member) isVoter() bool { return slices.Contains(m.raft.Servers(), m.name) }
@@ -489,7 +488,7 @@ func (m *member) emit(actor string, event any) {
 		m.drained.Store(true)
 	}
 	if e, ok := event.(actors.ScopesChanged); ok { // so rare that it may wait for the disk
-		m.api.SetScoped(e.Scoped)
+		m.api.Gate.SetScoped(e.Scoped)
 		m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) { s.Scoped = e.Scoped })
 	}
 	if actor == actors.ComparerName {

@@ -17,14 +17,14 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
-	"github.com/orrery-scheduler/orrery/cmd/internal/telemetry"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -112,7 +112,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		"raft":      {m.raftConfig(), []string{"Watch", "SnapshotEvery"}},
 		"notify":    {m.notifyConfig(notify.Hooks{Link: "a"}), nil},
 		"executor":  {runs, []string{"Command", "HangTimeout", "Attempt"}},
-		"api":       {m.apiOptions([]httpapi.Token{{}}, errNoServer), []string{"MaxRestore"}},
+		"api":       {m.apiOptions([]auth.Token{{}}, errNoServer), []string{"MaxRestore"}},
 		"its API":   {backend{m}.Self(), nil},
 		"telemetry": {telemetryOf(m.cfg), nil},
 		"actors":    {ports, []string{"Disk", "Records", "Status", "NoParams", "NoOffers", "Diverged", "Watcher", "Tags"}},
@@ -143,7 +143,7 @@ func unset(v reflect.Value) (names []string) {
 func TestMemberName(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	for _, c := range []struct{ given, was, want string }{{"", "", host}, {"a", "", "a"}, {"", "b", "b"}, {"b", "b", "b"}, {"a", "b", ""}} {
 		m := newMember(Options{Log: slog.New(slog.DiscardHandler), Config: config.Config{NodeName: c.given}})

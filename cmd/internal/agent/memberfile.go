@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/durable"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 // memberFile is what a member remembers between starts: its name, and its operator's requests. It is
@@ -33,7 +33,7 @@ type memberState struct {
 
 	Diverged uint64 `json:"diverged,omitzero"` // the log index at which its state was found to differ; 0: it does not
 
-	FirstRelease bool `json:"first_release,omitzero"` // upgraded from that release, and may be downgraded again
+	FirstRelease bool `json:"first_release,omitzero"` // upgraded from the first release, and may be downgraded again
 }
 
 const (

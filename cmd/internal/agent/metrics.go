@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -37,7 +37,7 @@ func (m *member) measureMembers(set observe.Set) {
 	count := map[actors.MemberStatus]int{}
 	for _, info := range m.gossip.Members() {
 		count[info.Status]++
-		if m.cfg.Server && info.Status != actors.MemberLeft { // on all members, the number would be quadratic
+		if m.cfg.Server && info.Status != actors.MemberLeft { // if all members reported this, the number of series would be quadratic
 			set("orrery_member_failed", "1 while gossip considers a member failed.", false, observe.Flag(info.Status == actors.MemberFailed), "member", info.Name)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
 
 // After a restart no notification or log line is repeated, and no job's counter changes.
@@ -74,7 +74,7 @@ func TestRestartRepeatsNothing(t *testing.T) {
 func TestMetricsNeedTokenByDefault(t *testing.T) {
 	t.Parallel()
 	token := strings.Repeat("read", 8)
-	line := httpapi.TokenLine("prometheus", "read", token)
+	line := auth.TokenLine("prometheus", "read", token)
 	for flag, anonymous := range map[string]int{"": 401, "--metrics-anonymous": 200} {
 		flags := []string{"--api-token", line}
 		if flag != "" {

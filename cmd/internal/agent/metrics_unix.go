@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/disk"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
 )
 
 // probeInterval is how often a member tests whether it can write.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 )
 
 // openName determines the member's name. It belongs to the data, not to the host: a server's

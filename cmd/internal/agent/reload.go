@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 )
 
@@ -143,12 +143,12 @@ func (m *member) prepareCertificate(next config.Config) (func(), error) {
 }
 
 func (m *member) prepareHosts(next config.Config) (func(), error) {
-	return func() { m.api.SetHosts(hostsOf(next)) }, nil
+	return func() { m.api.Gate.SetHosts(hostsOf(next)) }, nil
 }
 
 func (m *member) prepareProxies(next config.Config) (func(), error) {
 	proxies, err := next.Proxies()
-	return func() { m.api.SetTrustedProxies(proxies) }, err
+	return func() { m.api.Gate.SetTrustedProxies(proxies) }, err
 }
 
 func (m *member) prepareUI(next config.Config) (func(), error) {
@@ -164,7 +164,7 @@ func (m *member) prepareTokens(next config.Config) (func(), error) {
 	}
 	return func() {
 		m.web.tokens = len(tokens)
-		m.api.SetTokens(tokens)
+		m.api.Gate.SetTokens(tokens)
 	}, err
 }
 

@@ -18,11 +18,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
-	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
 )
 
 // effect changes one key, and checks that a running agent has applied it.
@@ -155,7 +155,7 @@ func TestReloadReportsReplacedFiles(t *testing.T) {
 	r := startWith(t, agent.Options{Config: cfg}, token)
 	r.reload <- cfg
 	r.until("a reload that changes nothing", func() bool { return strings.Contains(r.log.String(), "changed=[] ") })
-	save(t, tokens, tokenLine+"\n"+httpapi.TokenLine("more", "read", "of more"))
+	save(t, tokens, tokenLine+"\n"+auth.TokenLine("more", "read", "of more"))
 	r.reload <- cfg
 	r.until("the name of the file that has changed", func() bool { return strings.Contains(r.log.String(), "changed=[api-token-file] ") })
 }
@@ -194,7 +194,7 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 	bothCAs := filepath.Join(t.TempDir(), "both.pem")
 	save(t, bothCAs, read(t, ca)+read(t, otherCA))
 	tokens := filepath.Join(t.TempDir(), "tokens")
-	save(t, tokens, httpapi.TokenLine("file", "read", "of a file"))
+	save(t, tokens, auth.TokenLine("file", "read", "of a file"))
 
 	plugins := t.TempDir()
 	install := func(name string) string {
@@ -235,7 +235,7 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 			return strings.Contains(r.log.String(), "level=DEBUG")
 		}},
 		"api-token": {func(c *config.Config) {
-			c.APITokens = append(c.APITokens, httpapi.TokenLine("more", "read", "of more"))
+			c.APITokens = append(c.APITokens, auth.TokenLine("more", "read", "of more"))
 		}, answers("Authorization: Bearer of more")},
 		"api-token-file": {func(c *config.Config) { c.APITokenFile = tokens }, answers("Authorization: Bearer of a file")},
 		"plugin-dir":     {func(c *config.Config) { c.PluginDirs = []string{plugins} }, offers("early")},

@@ -13,8 +13,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
 )
 
 // statePath is where a server offers its state to other members. It is not part of the API.
@@ -138,7 +138,7 @@ func (m *member) serveMember(w http.ResponseWriter, r *http.Request) {
 		m.api.Members().ServeHTTP(w, r)
 		return
 	}
-	if err := m.raft.SendState(r.Context(), w); err != nil { // midway, the receiver finds a wrong checksum
+	if err := m.raft.SendState(r.Context(), w); err != nil { // if it fails midway, the receiver finds a wrong checksum
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	}
 }

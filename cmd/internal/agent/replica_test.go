@@ -12,7 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -80,7 +80,7 @@ func keptState(t *testing.T, cfg config.Config) (path string, jobs int) {
 }
 
 // A file in place of the folder for old states holds up the rebuild, so that the test sees the time before it.
-func TestADivergedServerIsNamedAndRebuilt(t *testing.T) {
+func TestADivergedServerIsNamedAndRebuilt_long(t *testing.T) {
 	longtest.Only(t)
 	cfgs, servers := skippingTrio(t)
 	bad := 0
@@ -133,7 +133,7 @@ func TestADivergedServerIsNamedAndRebuilt(t *testing.T) {
 	good.statusSays(`"well":true`)
 }
 
-func TestTheOperatorChoosesAmongThreeStates(t *testing.T) {
+func TestTheOperatorChoosesAmongThreeStates_long(t *testing.T) {
 	longtest.Only(t)
 	cfgs, servers := skippingTrio(t)
 	m1, m2, m3 := servers[0], servers[1], servers[2]
@@ -171,7 +171,7 @@ func TestTheOperatorChoosesAmongThreeStates(t *testing.T) {
 	}
 }
 
-func TestARestoreRaisesNoFalseAlarm(t *testing.T) {
+func TestARestoreRaisesNoFalseAlarm_long(t *testing.T) {
 	longtest.Only(t)
 	_, servers := skippingTrio(t)
 	var backup bytes.Buffer
@@ -192,7 +192,7 @@ func TestARestoreRaisesNoFalseAlarm(t *testing.T) {
 }
 
 // The survivors have logs of different lengths, so their states differ until one leads.
-func TestARecoveredQuorumRaisesNoFalseAlarm(t *testing.T) {
+func TestARecoveredQuorumRaisesNoFalseAlarm_long(t *testing.T) {
 	longtest.Only(t)
 	cfgs, servers := skippingTrio(t)
 	servers[1].stopCleanly()

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
-	orreryclient "github.com/orrery-scheduler/orrery/cmd/internal/client"
+	orreryclient "github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 )
 
 // operator returns the client that the command line uses.

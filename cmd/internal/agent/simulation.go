@@ -59,8 +59,8 @@ func (m *member) snapshotEvery() uint64 {
 	return m.opts.Simulation.SnapshotEvery()
 }
 
-// watch returns the observer of raft, or nil.
-func (m *member) watch() raftlog.Watch {
+// raftWatch returns the observer of raft, or nil.
+func (m *member) raftWatch() raftlog.Watch {
 	if m.opts.Simulation == nil {
 		return nil
 	}

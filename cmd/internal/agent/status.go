@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
 // clusterView is what a member without a leader knows about the servers.
@@ -187,7 +187,7 @@ func (m *member) logUnwritable() error {
 // unwritable returns why this member cannot write to its disk, or nil.
 func (m *member) unwritable() error {
 	if err := m.logUnwritable(); err != nil {
-		return fmt.Errorf("%w%s", withoutPath(err), httpapi.OutOfMajority)
+		return fmt.Errorf("%w%s", withoutPath(err), gateway.OutOfMajorityPhrase)
 	}
 	return m.disk.get()
 }
@@ -195,7 +195,8 @@ func (m *member) unwritable() error {
 // withoutPath removes the file name from an error, as health checks need no token.
 func withoutPath(err error) error {
 	if pathErr := new(fs.PathError); errors.As(err, &pathErr) {
-		return errors.New(strings.Replace(err.Error(), pathErr.Error(), pathErr.Err.Error(), 1))
+		pathPhrase := pathErr.Error() // package fs writes it, and the errors around it, raft's too, have copied it
+		return errors.New(strings.Replace(err.Error(), pathPhrase, pathErr.Err.Error(), 1))
 	}
 	return err
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // endpoints are where a member listens.

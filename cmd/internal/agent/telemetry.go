@@ -7,9 +7,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
-	"github.com/orrery-scheduler/orrery/cmd/internal/telemetry"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -42,8 +42,8 @@ func (m *member) withTrace(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 	return m.telemetry.Traced(run)
 }
 
-// tracingSupervisor is a Supervisor that adds the cluster and the trace context to attempts assigned by this member. Those
-// of another leader already have it.
+// tracingSupervisor is a Supervisor that adds the cluster and the trace context to attempts assigned by this member.
+// Attempts from another member's leader already have both.
 type tracingSupervisor struct {
 	actors.Supervisor
 	member *member

@@ -54,8 +54,9 @@ func (v *versions) recordHeartbeat(h *orrerypb.Heartbeat) bool {
 	return true
 }
 
-// markUnfit marks the servers that are not known to support the state's version, or the version
-// that all voters offer, to which it will be raised. own is the offer of this server, self.
+// markUnfit marks the servers that are not known to support the state's version, or the version to
+// which the state will be raised because all voters offer it. self is this server's name, and own
+// its offer.
 func (v *versions) markUnfit(servers []raftlog.Server, voters []string, self string, own uint32) []raftlog.Server {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -91,18 +92,18 @@ func (v *versions) outdated() []string {
 }
 
 // An agent of the first release finds only the first supervisor of a member. It would report attempts
-// under another one as lost, and their retries would run concurrently with them. So a member that
-// was upgraded from that release keeps all attempts under the first supervisor for as long as it may
-// be downgraded: until the cluster's state has a later version.
+// under another supervisor as lost, and their retries would run concurrently with them. So a member
+// that was upgraded from that release keeps all attempts under the first supervisor for as long as it
+// may be downgraded: until the cluster's state has a later version.
 
-// oneSupervisor is whether this incarnation still does that.
+// oneSupervisor records whether this incarnation still keeps all attempts under the first supervisor.
 type oneSupervisor struct {
 	mu     sync.Mutex
 	active bool
 }
 
-// separate gives new attempts a supervisor of this release, and logs the reason.
-func (m *member) separate(ctx context.Context, why string) error {
+// separateSupervisors gives new attempts a supervisor of this release, and logs the reason.
+func (m *member) separateSupervisors(ctx context.Context, why string) error {
 	m.one.mu.Lock()
 	defer m.one.mu.Unlock()
 	if !m.one.active {
@@ -123,7 +124,7 @@ func (m *member) awaitUpgrade(ctx context.Context) {
 		asking, cancel := context.WithTimeout(ctx, 5*time.Second)
 		status, _ := m.ask(asking, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
 		cancel()
-		if status.GetVersion() > store.FormerVersions[0] && m.separate(ctx, "all servers are upgraded") == nil {
+		if status.GetVersion() > store.FormerVersions[0] && m.separateSupervisors(ctx, "all servers are upgraded") == nil {
 			m.save("after a restart this member will briefly share a supervisor", func(n *memberState) { n.FirstRelease = false })
 			return
 		}
@@ -149,7 +150,7 @@ func (s sharingSupervisor) Start(p actors.StartProcess) {
 	if kind != orrery.ExecutorShell && kind != orrery.ExecutorHTTP || len(p.Run.GetSecrets()) > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), separateTimeout)
 		defer cancel()
-		if err := s.m.separate(ctx, "a job needs this release"); err != nil {
+		if err := s.m.separateSupervisors(ctx, "a job needs this release"); err != nil {
 			s.m.log.Warn("cannot start a supervisor of this release", "error", err)
 		}
 	}

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 )
 
 // clusterOnly lists the reasons that need a second member: one that stops responding, or that gets an attempt only
@@ -110,6 +110,13 @@ var reasonCases = map[orrery.Reason]reasonCase{
 	orrery.ReasonQueueFull: {
 		func(a *reasonAgent) { a.put("a", "sleep 1000", fields{"schedule": "@every 1s", "overlap": "queue"}) },
 		"It was skipped because the job's queue was full.\nThe default is queue_limit: 1.",
+	},
+	orrery.ReasonPiledUp: {
+		func(a *reasonAgent) {
+			a.must("PUT", "/v1/resources/db", fields{"capacity": 1})
+			a.put("a", "sleep 1000", fields{"schedule": "* * * * * *", "uses": fields{"db": 1}})
+		},
+		"It was skipped because 10 due times of the job were already waiting for resources. To let more wait, set start_deadline.",
 	},
 	orrery.ReasonMisfire: {
 		func(a *reasonAgent) {
@@ -276,7 +283,7 @@ func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
 				a.must("POST", "/v1/jobs/import/run?date="+x.Date, nil)
 				a.until("the import to fail", func() bool { return strings.Contains(a.must("GET", "/v1/executions?job=import", nil), `"failed"`) })
 			},
-			"It is waiting for import. The latest run of import for DATE ended as failed: run it again.",
+			"It is waiting for import. The latest run of import for DATE ended as failed; to repeat it: orrery job run import --date DATE. To start it anyway: orrery execution release 1.",
 		},
 		"backfill": {
 			func(a *reasonAgent) {

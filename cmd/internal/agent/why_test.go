@@ -14,8 +14,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -86,11 +87,11 @@ type simulated struct {
 	text *scenario.Scenario
 }
 
-func (s *simulated) Self() httpapi.Self { return httpapi.Self{Name: "m1", Server: true} }
+func (s *simulated) Self() gateway.Self { return gateway.Self{Name: "m1", Server: true} }
 func (s *simulated) Leader() string     { return "m1" }
 func (s *simulated) Ready() error       { return nil }
-func (s *simulated) Standing() httpapi.Standing {
-	return httpapi.Standing{Leader: "m1", CaughtUp: true}
+func (s *simulated) Standing() gateway.Standing {
+	return gateway.Standing{Leader: "m1", CaughtUp: true}
 }
 
 func (s *simulated) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
@@ -144,7 +145,7 @@ var reasonConstant = regexp.MustCompile(`(?m)^(?:const |\t)Reason\w+ +(?:orrery\
 // allReasons returns the reasons that the sources define.
 func allReasons(t *testing.T) (all []string) {
 	t.Helper()
-	for _, folder := range []string{".", "store", "actors"} {
+	for _, folder := range []string{"internal/*", "store", "actors"} {
 		files, err := filepath.Glob(filepath.Join("../../..", folder, "*.go"))
 		if err != nil {
 			t.Fatal(err)

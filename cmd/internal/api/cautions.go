@@ -11,14 +11,14 @@ import (
 // Release 1.0.0 reads some definitions differently from earlier ones, so writing an unchanged file again may
 // change its job.
 
-// MayNeedCaution is a check that needs no stored job: if it fails, [Job.Cautions] returns nothing.
+// MayNeedCaution reports whether [Job.Cautions] may return anything. It needs no stored job.
 func (j *Job) MayNeedCaution() bool {
 	w, _ := j.convert(orrery.ClusterConfig{})
 	return j.explicitZeros() != nil || j.StartsAt.Location() == unzoned || j.ExpiresAt.Location() == unzoned || !w.Legacy && w.LegacyChanges() != nil
 }
 
-// Cautions says in words what changes if j replaces a stored job only because j is no longer read as it used to
-// be, and how to avoid that. w is the result of [Job.ToDomain].
+// Cautions describes the changes that j would make to a stored job only because j is read differently than it
+// used to be, and how to avoid them. w is the result of [Job.ToDomain].
 func (j *Job) Cautions(stored, w orrery.Job, cfg orrery.ClusterConfig) (all []string) {
 	for _, zero := range j.explicitZeros() {
 		if zero.changes(stored.WithDefaults(cfg), w.WithDefaults(cfg)) {
@@ -53,7 +53,7 @@ type zeroField struct {
 	changes       func(before, after orrery.Job) bool // both with their defaults
 }
 
-// explicitZeros returns those of these fields that the job sets to 0.
+// explicitZeros returns the zeroFields that the job sets to 0.
 func (j *Job) explicitZeros() (all []zeroField) {
 	add := func(isZero bool, field, effect string, changes func(before, after orrery.Job) bool) {
 		if isZero {

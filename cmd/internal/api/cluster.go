@@ -6,9 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
-	wire "github.com/orrery-scheduler/orrery/proto"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Member is a member in Dkron's format, which is serf's, with our additions.
@@ -153,21 +151,9 @@ func (c ClusterConfig) ToDomain() (orrery.ClusterConfig, error) {
 	}
 	var err error
 	if w.Notify.When, err = orrery.ParseNews(c.NotifyWhen); err != nil {
-		return w, orrery.Invalidf("notify_when %v", err)
+		return w, check.OfValue("notify_when", err)
 	}
 	return w, cmp.Or(w.Compat.UnmarshalText([]byte(c.Compat)), w.Notify.After.UnmarshalText([]byte(c.NotifyAfter)))
-}
-
-// Problem is an RFC 9457 error, for clients that accept application/problem+json.
-type Problem struct {
-	Type       string      `json:"type" doc:"urn:orrery: followed by the code"`
-	Title      string      `json:"title"`
-	Status     int         `json:"status"`
-	Detail     string      `json:"detail"`
-	Code       orrery.Code `json:"code"`
-	Dependents []string    `json:"dependents,omitempty" doc:"jobs that need this job or use this calendar, and so prevent its deletion"`
-	Errors     []Mistake   `json:"errors,omitempty" doc:"all errors in the submitted jobs, with their positions"`
-	At         *int        `json:"at,omitempty" doc:"offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown"`
 }
 
 // Recording describes the recording of a member's latest decisions.
@@ -176,124 +162,4 @@ type Recording struct {
 	Since  time.Time `json:"since,omitzero" doc:"time of the oldest decision; absent if nothing is recorded"`
 	Bytes  int64     `json:"bytes"`
 	Limit  int64     `json:"limit" doc:"maximum size in bytes; 0 disables the recording"`
-}
-
-// Mistake is an error in a job's definition, with its position in the submitted text.
-type Mistake struct {
-	Kind    string `json:"kind,omitempty" enum:"calendar,pause,resource,scope" doc:"set if job is the name of one of these"`
-	Job     string `json:"job,omitempty" doc:"name of the job; absent if it has none or the error concerns the whole text"`
-	Field   string `json:"field,omitempty" doc:"path of the field, such as retry.backoff.max"`
-	Line    int    `json:"line,omitempty" doc:"line, from 1; absent if unknown"`
-	Column  int    `json:"column,omitempty" doc:"column in characters, from 1"`
-	Message string `json:"message" doc:"what is wrong, and what is expected"`
-}
-
-// AuditRow is an entry of the audit log.
-type AuditRow struct {
-	ID        uint64 `json:"id"`
-	At        Time   `json:"at"`
-	Who       string `json:"who" doc:"the person, or the name of the token; anonymous if none was required"`
-	Way       string `json:"way,omitempty" enum:"login,token,proxy,configuration,key,anonymous" doc:"how the caller was authenticated"`
-	Scope     string `json:"scope,omitempty" doc:"scope of what was changed"`
-	From      string `json:"from,omitempty" doc:"client address"`
-	Member    string `json:"member" doc:"member that received the request"`
-	Action    string `json:"action" doc:"such as create_job, run_job or set_secret. Actions outside the replicated state, such as leave or restore_snapshot, are recorded before they run"`
-	Job       string `json:"job,omitempty" doc:"affected job"`
-	Version   uint64 `json:"version,omitempty" doc:"version of the job after the action"`
-	Execution string `json:"execution,omitempty" doc:"execution that was started or cancelled"`
-	About     string `json:"about,omitempty" doc:"affected calendar, pause, resource, booking, secret, member or server"`
-	Index     uint64 `json:"index" doc:"log index of the change, as in the response to the write"`
-}
-
-// FromAudit converts an audit record.
-func FromAudit(r *orrerypb.AuditRecord) AuditRow {
-	return AuditRow{
-		ID: r.GetId(), At: Time{wire.Time(r.GetAtNs())},
-		Who: r.GetAuthor().GetWho(), Way: r.GetAuthor().GetWay(), Scope: r.GetScope(), From: r.GetAuthor().GetFrom(), Member: r.GetAuthor().GetMember(),
-		Action: r.GetAction(), Job: r.GetJob(), Version: r.GetVersion(), Execution: FormatID(r.GetExecution()), About: r.GetAbout(), Index: r.GetIndex(),
-	}
-}
-
-// Secret describes a secret of the cluster without its value.
-type Secret struct {
-	Name     string   `json:"name"`
-	Scope    string   `json:"scope,omitempty" doc:"only for the jobs of this scope"`
-	Admin    bool     `json:"admin" doc:"only for jobs written by an admin of the cluster"`
-	SetAt    Time     `json:"set_at"`
-	SetBy    string   `json:"set_by" doc:"name of the API token"`
-	Jobs     []string `json:"jobs" doc:"jobs that refer to the secret, at most 100"`
-	JobCount uint64   `json:"job_count" doc:"number of jobs that refer to the secret"`
-}
-
-// FromSecret converts a secret to its JSON form.
-func FromSecret(s *orrerypb.SecretView) Secret {
-	return Secret{
-		Name: s.GetName(), Scope: s.GetScope(), Admin: s.GetAdmin(), SetAt: Time{wire.Time(s.GetSetNs())}, SetBy: s.GetAuthor().GetWho(),
-		Jobs: append([]string{}, s.GetJobs()...), JobCount: s.GetUses(),
-	}
-}
-
-// SecretValue is the request body that sets a secret.
-type SecretValue struct {
-	Value string `json:"value" doc:"up to 64 KiB; stored encrypted and never shown"`
-	Admin bool   `json:"admin,omitempty" doc:"only for jobs written by an admin of the cluster"`
-	Scope string `json:"scope,omitempty" doc:"only for the jobs of this scope; * is none. Default: as for a job"`
-}
-
-// Anonymous is the name of all callers if no tokens are configured.
-const Anonymous = "anonymous"
-
-// Session describes the caller. After login, a browser is authenticated by a cookie.
-type Session struct {
-	Name      string    `json:"name" doc:"the person, or the name of the token; anonymous if none is required"`
-	Way       string    `json:"way" enum:"login,token,proxy,configuration,anonymous" doc:"how the caller was authenticated"`
-	Scope     string    `json:"scope" enum:"none,ping,read,run,write,admin" doc:"the highest of the roles"`
-	Roles     []Grant   `json:"roles" nullable:"false" doc:"the highest role in each scope; one in * applies to all"`
-	Scopes    []string  `json:"scopes" nullable:"false" doc:"the defined scopes that the caller may read"`
-	Tokens    bool      `json:"tokens" doc:"false if this member requires no token: every caller is admin"`
-	Cookie    bool      `json:"cookie" doc:"authenticated by a cookie instead of a token"`
-	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"when the cookie, login or token expires; a request in the second half of its lifetime renews the cookie of a token"`
-	Member    string    `json:"member" doc:"member that answered"`
-	Clear     bool      `json:"clear,omitempty" doc:"the connection to this member does not use TLS: the token can be intercepted"`
-}
-
-// Login is the request body that starts a session.
-type Login struct {
-	Token string `json:"token" doc:"the API token itself, not its hash"`
-}
-
-// RestorePlan says what restoring a snapshot would do, besides replacing the state.
-type RestorePlan struct {
-	SchedulePaused bool `json:"schedule_paused" doc:"the schedule is paused afterwards: it is now, or was in the snapshot"`
-	WritesPaused   bool `json:"writes_paused" doc:"creating and changing jobs is paused afterwards"`
-
-	Jobs   int         `json:"jobs" doc:"number of jobs that have missed work since the snapshot"`
-	Runs   int         `json:"runs" doc:"number of executions that run_missed would start"`
-	Missed []MissedJob `json:"missed" doc:"the first 10,000 of these jobs, by name"`
-
-	Tokens []string `json:"tokens,omitempty" doc:"tokens of the snapshot that are valid again, as scope/name; only an empty cluster takes them"`
-}
-
-// MissedJob describes the work that a job has missed since a snapshot.
-type MissedJob struct {
-	Job  string    `json:"job"`
-	From time.Time `json:"from,omitzero" doc:"first missed due time; absent if there is none"`
-	To   time.Time `json:"to,omitzero" doc:"last missed due time"`
-	Open int       `json:"open" doc:"executions that were running or waiting when the snapshot was taken"`
-	Runs int       `json:"runs" doc:"number of executions that run_missed would start"`
-}
-
-// maxMissedJobs bounds the jobs in a plan to about a megabyte.
-const maxMissedJobs = 10_000
-
-// FromRestoration converts the store's report on a restore to its JSON form.
-func FromRestoration(r store.Restoration) RestorePlan {
-	plan := RestorePlan{SchedulePaused: r.Pauses.Schedule, WritesPaused: r.Pauses.Writes, Jobs: len(r.Missed), Missed: []MissedJob{}, Tokens: r.Tokens}
-	for _, m := range r.Missed {
-		plan.Runs += m.Runs
-		if len(plan.Missed) < maxMissedJobs {
-			plan.Missed = append(plan.Missed, MissedJob{Job: m.Job, From: m.From.UTC(), To: m.To.UTC(), Open: m.Open, Runs: m.Runs})
-		}
-	}
-	return plan
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // ToDomain converts the job to the domain type and validates it like [orrery.Job.Validate]. It ignores read-only
@@ -82,7 +83,7 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		w.Schedule, w.Labels = "", withLabel(w.Labels, labelIdleSchedule, j.Schedule)
 	}
 	if inner := j.ExecutorConfig["command"]; j.Command != "" && inner != "" && inner != j.Command {
-		c.fail(orrery.Invalidf("command and executor_config.command disagree: set only one of them"))
+		c.fail(check.At(check.Invalidf("command and executor_config.command disagree: set only one of them"), "command"))
 	}
 	if j.Command != "" && (j.Executor == "" || j.Executor == orrery.ExecutorShell && j.ExecutorConfig["command"] == "") {
 		w.Executor, w.ExecutorConfig = orrery.ExecutorShell, map[string]string{"shell": "true"} // as in many of Dkron's examples, though Dkron itself dropped the field
@@ -118,7 +119,7 @@ func replaceZeroLimits(w orrery.Job) orrery.Job {
 // These labels keep values that have no effect but must be returned as they were sent, as in Dkron: clients
 // such as Terraform treat a difference as a change.
 //
-// [Job.Warnings] reports the first.
+// [Job.Warnings] reports an ignored schedule.
 const (
 	labelIdleSchedule     = "orrery/idle-schedule"     // the schedule of a child, which is ignored
 	labelEmptyConcurrency = "orrery/concurrency-empty" // concurrency was sent as ""
@@ -148,7 +149,7 @@ func withLabel(labels map[string]string, name, value string) map[string]string {
 	return labels
 }
 
-// takeLabel removes a label set by noted and returns its value.
+// takeLabel removes a label that [withLabel] has set, and returns its value.
 func (j *Job) takeLabel(name string) (value string, ok bool) {
 	if value, ok = j.Labels[name]; ok {
 		j.Labels = maps.Clone(j.Labels)
@@ -200,10 +201,10 @@ func (c *conversion) overlap(j *Job) (w orrery.Overlap) {
 	case "forbid":
 		was = orrery.OverlapSkip
 	default:
-		c.fail(orrery.Invalidf("concurrency %q: expected allow or forbid", j.Concurrency))
+		c.fail(check.Valuef("concurrency", "%q: expected allow or forbid", j.Concurrency))
 	}
 	if j.Overlap != "" && w != was {
-		c.fail(orrery.Invalidf("concurrency %q and overlap %q disagree: set only one of them", j.Concurrency, j.Overlap))
+		c.fail(check.Valuef("concurrency", "%q and overlap %q disagree: set only one of them", j.Concurrency, j.Overlap))
 	}
 	return was
 }
@@ -215,7 +216,7 @@ func (c *conversion) retry(j *Job) (w orrery.Retry) {
 		return w
 	}
 	if r.Max != 0 && j.Retries != 0 && r.Max != j.Retries {
-		c.fail(orrery.Invalidf("retries %d and retry.max %d disagree: set only one of them", j.Retries, r.Max))
+		c.fail(check.Valuef("retries", "%d and retry.max %d disagree: set only one of them", j.Retries, r.Max))
 	}
 	if r.Max != 0 {
 		w.Max = r.Max
@@ -244,7 +245,7 @@ func (c *conversion) retry(j *Job) (w orrery.Retry) {
 func (c *conversion) thousandths(field string, f float64) int {
 	n := math.Round(f * 1000)
 	if f < 0 || n > math.MaxInt32 || math.Abs(n-f*1000) > 1e-6 {
-		c.fail(orrery.Invalidf("retry.backoff.%s %v: expected a number from 0 with at most three decimals", field, f))
+		c.fail(check.Valuef("retry.backoff."+field, "%v: expected a number from 0 with at most three decimals", f))
 		return 0
 	}
 	return int(n)
@@ -266,7 +267,7 @@ func (c *conversion) needs(j *Job) []orrery.Need {
 	}
 	parent := orrery.Need{Job: j.ParentJob}
 	if len(w) > 0 && (len(w) > 1 || w[0] != parent) {
-		c.fail(orrery.Invalidf("parent_job %q and needs disagree: set only one of them", j.ParentJob))
+		c.fail(check.Valuef("parent_job", "%q and needs disagree: set only one of them", j.ParentJob))
 	}
 	return []orrery.Need{parent}
 }
@@ -284,7 +285,7 @@ func (c *conversion) notify(n *Notify) (w orrery.Notify) {
 func (c *conversion) notifyKinds(field string, names Words) orrery.News {
 	news, err := orrery.ParseNews(names)
 	if err != nil {
-		c.fail(orrery.Invalidf("%s %v", field, err))
+		c.fail(check.OfValue(field, err))
 	}
 	return news
 }
@@ -420,4 +421,16 @@ func (j *Job) Warnings(w orrery.Job, cfg orrery.ClusterConfig, now time.Time) (a
 		all = append(all, "command: ignored because the executor is "+w.Executor)
 	}
 	return append(all, w.Warnings(cfg, now)...)
+}
+
+// convertMap converts the values of a map, in the order of the keys. An empty map becomes nil.
+func convertMap[From, To any](from map[string]From, convert func(key string, value From) To) (to map[string]To) {
+	if len(from) == 0 {
+		return nil
+	}
+	to = make(map[string]To, len(from))
+	for _, key := range slices.Sorted(maps.Keys(from)) {
+		to[key] = convert(key, from[key])
+	}
+	return to
 }

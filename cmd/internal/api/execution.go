@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -45,8 +46,10 @@ type Execution struct {
 	Attempts  []Attempt `json:"attempts,omitempty"`
 	Warnings  []string  `json:"warnings,omitempty"`
 
-	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job when the execution was created"`
-	WaitsFor   string    `json:"waits_for,omitempty" doc:"why the execution is waiting"`
+	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job that it runs; it follows edits until it has members"`
+	Wait       string    `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping" doc:"the condition that it waits for"`
+	Awaits     []string  `json:"awaits,omitempty" doc:"with the wait wait_for: the jobs that have not ended as required on its date"`
+	WaitsFor   string    `json:"waits_for,omitempty" doc:"the wait in words"`
 	RetryAt    time.Time `json:"retry_at,omitzero" doc:"time of the next attempt, in state backoff"`
 	Children   []Child   `json:"children,omitempty" doc:"executions that this one triggered; only when a single execution is requested"`
 
@@ -58,7 +61,7 @@ type Execution struct {
 	RepairedBy string            `json:"repaired_by,omitempty"`
 	Marked     bool              `json:"marked,omitempty" doc:"it was marked as done, and did not run"`
 	By         string            `json:"by,omitempty" doc:"name of the API token that booked, retried or marked it"`
-	Pause      string            `json:"pause,omitempty" doc:"pause that skipped it, or that its failure began"`
+	Pause      string            `json:"pause,omitempty" doc:"pause that holds or skipped it, or that its failure began"`
 }
 
 // Child is an execution that this one triggered.
@@ -137,18 +140,14 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 		base.ID, base.State = FormatID(r.GetId()), StateOf(r)
 		base.Success = orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSucceeded
 		base.FinishedAt = wire.Time(r.GetClosedNs())
-		switch {
-		case base.State != "queued":
-		case len(r.GetWaitsFor()) > 0:
-			base.WaitsFor = "it waits for " + strings.Join(r.GetWaitsFor(), ", ") + " of " + base.Date
-		case r.GetElsewhere():
-			base.WaitsFor = "no ping has arrived yet"
-		case r.GetReady():
-			base.WaitsFor = "no suitable member is free"
-		case r.GetBackfill() != 0:
-			base.WaitsFor = "it is not yet its turn in the backfill"
-		default:
-			base.WaitsFor = "an earlier execution of the job has not ended"
+		if wait := gate.WaitOf(r); base.State == "queued" {
+			base.Wait, base.WaitsFor, base.Awaits, base.Pause = string(wait), DescribeWait(wait), r.GetWaitsFor(), r.GetHeldBy()
+			switch wait {
+			case gate.ForJobs:
+				base.WaitsFor = "it waits for " + strings.Join(base.Awaits, ", ") + " of " + base.Date
+			case gate.ForPause:
+				base.WaitsFor = "the pause " + base.Pause + " holds it"
+			}
 		}
 		return []Execution{base}
 	}
@@ -164,15 +163,33 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 	return all
 }
 
+// waits has a clause about an execution for each wait.
+var waits = map[gate.Wait]string{
+	gate.ForJobs:      "it waits for other jobs",
+	gate.ForEnabling:  "its job is disabled",
+	gate.ForPause:     "a pause holds it",
+	gate.ForSchedule:  "the schedule is paused",
+	gate.ForOverlap:   "an earlier execution of the job has not ended",
+	gate.ForBackfill:  "it is not yet its turn in the backfill",
+	gate.ForResources: "it is in line for resources",
+	gate.ForScope:     "its scope allows none of the members",
+	gate.ForMember:    "no suitable member is free",
+	gate.ForRetry:     "its next attempt is scheduled",
+	gate.ForPing:      "no ping has arrived yet",
+}
+
+// DescribeWait returns a wait as a clause about an execution, such as "its job is disabled".
+func DescribeWait(w gate.Wait) string { return cmp.Or(waits[w], string(w)) }
+
 // setSlot adds the data of one slot.
 func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) {
 	x.NodeName, x.Fence, x.Attempt = s.GetMember(), s.GetFence(), int(s.GetN())
 	x.State = slotState(r, s)
 	x.Success = orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded
-	if x.State == "backoff" && x.Attempt == 0 { // a slot of a given member begins like this
-		x.State, x.WaitsFor = "queued", "it waits for "+x.NodeName
+	if x.State == "backoff" && x.Attempt == 0 { // a slot that is pinned to a member begins in this state
+		x.State, x.Wait, x.WaitsFor = "queued", string(gate.ForMember), "it waits for "+x.NodeName
 	} else if x.State == "backoff" {
-		x.WaitsFor = fmt.Sprintf("attempt %d failed; the next one is scheduled", x.Attempt)
+		x.Wait, x.WaitsFor = string(gate.ForRetry), fmt.Sprintf("attempt %d failed; the next one is scheduled", x.Attempt)
 		x.RetryAt = wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
 	}
 	for _, a := range s.GetAttempts() {
@@ -211,6 +228,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonReplaced:      "a newer execution replaced it",
 	orrery.ReasonOverlap:       "an earlier execution of the job had not ended",
 	orrery.ReasonQueueFull:     "the job's queue was full",
+	orrery.ReasonPiledUp:       "too many runs of its job were waiting",
 	orrery.ReasonMisfire:       "there was no leader to start it in time",
 	orrery.ReasonUnplaced:      "no matching member was available in time",
 	orrery.ReasonPaused:        "the schedule was paused",
@@ -309,16 +327,17 @@ func FormatID(id uint64) string {
 
 // Why explains the state of an execution, or what happened to a due time. Package explain produces it.
 type Why struct {
-	Execution string      `json:"execution" doc:"empty if the due time has no execution"`
-	JobName   string      `json:"job_name"`
-	Due       time.Time   `json:"due,omitzero" doc:"requested due time"`
-	State     string      `json:"state" doc:"state of the execution"`
-	Text      string      `json:"text" doc:"explanation in one or more sentences"`
-	Rule      string      `json:"rule,omitempty" doc:"field of the job that decided this, with its value"`
-	Unsaid    bool        `json:"unsaid,omitempty" doc:"the rule is the default, not set in the job"`
-	Place     string      `json:"place,omitempty" doc:"set if its member does not respond and no other member matches the job"`
-	Output    string      `json:"output,omitempty" doc:"last lines of a failed execution's output"`
-	Members   []MemberWhy `json:"members,omitempty" doc:"alive members, for an execution that waits for one"`
+	Execution     string      `json:"execution" doc:"empty if the due time has no execution"`
+	JobName       string      `json:"job_name"`
+	Due           time.Time   `json:"due,omitzero" doc:"requested due time"`
+	State         string      `json:"state" doc:"state of the execution"`
+	Wait          string      `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping" doc:"the condition that it waits for"`
+	Text          string      `json:"text" doc:"explanation in one or more sentences"`
+	Rule          string      `json:"rule,omitempty" doc:"field of the job that decided this, with its value"`
+	RuleIsDefault bool        `json:"unsaid,omitempty" doc:"the rule is the default, not set in the job"`
+	Place         string      `json:"place,omitempty" doc:"set if its member does not respond and no other member matches the job"`
+	Output        string      `json:"output,omitempty" doc:"last lines of a failed execution's output"`
+	Members       []MemberWhy `json:"members,omitempty" doc:"alive members, for an execution that waits for one"`
 }
 
 // MemberWhy explains why a member does not run an execution.

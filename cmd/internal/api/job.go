@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -162,12 +163,6 @@ func FromViewRedacted(v *orrerypb.JobView) Job {
 	return fromView(v, wire.ToJob(v.GetRecord().GetJob()).ForReaders())
 }
 
-// WithCommandOf returns n with the command of j, which may be redacted.
-func (n JobNow) WithCommandOf(j Job) JobNow {
-	n.Command = commandLine(&orrerypb.Job{Executor: j.Executor, ExecutorConfig: j.ExecutorConfig})
-	return n
-}
-
 func fromView(v *orrerypb.JobView, w orrery.Job) Job {
 	j, s := FromDomain(w), v.GetState()
 	j.Disabled = s.GetDisabled()
@@ -251,17 +246,14 @@ type descriptionCache struct {
 const maxCachedDescriptions = 20_000
 
 func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) string {
-	if strings.Contains(w.Schedule, "@every") { // depends on the job's anchor, and is cheap to parse
+	spec, anchored := schedule.Shared(w.ScheduleSpec(cfg, created))
+	if anchored { // hardly any other job has it, and it is cheap to parse
 		if cfg == unknownCluster {
 			cfg = orrery.ClusterConfig{} // show the anchor in UTC
 		}
 		return describeSpec(w.ScheduleSpec(cfg, created), w.Days)
 	}
-	spec := w.ScheduleSpec(cfg, created)
-	spec.Anchor, spec.StartsAt, spec.ExpiresAt, spec.Calendars = 0, 0, 0, nil
-	if !strings.Contains(spec.Text, "~") {
-		spec.Name = ""
-	}
+	spec.StartsAt, spec.ExpiresAt, spec.Calendars = 0, 0, nil
 	s.mu.Lock()
 	description, ok := s.known[spec]
 	s.mu.Unlock()
@@ -291,4 +283,13 @@ func describeSpec(spec orrery.ScheduleSpec, days orrery.Days) string {
 		return named + "the cluster's zone"
 	}
 	return description
+}
+
+// Version is a version of a job's definition.
+type Version struct {
+	Version uint64    `json:"version"`
+	Written time.Time `json:"written_at"`
+	By      string    `json:"by,omitempty" doc:"name of the API token that wrote it; absent if unknown"`
+	Changed []string  `json:"changed,omitempty" doc:"fields that differ from the previous version; absent for the oldest version kept"`
+	Job     Job       `json:"job" doc:"its definition"`
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -86,7 +87,7 @@ func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
 	v := reflect.ValueOf(n)
 	for _, c := range namedColumns {
 		if kind := v.Type().Field(c.index).Tag.Get("kind"); kind != "" && !strings.Contains(kind, n.Kind()) && !isEmpty(v.Field(c.index)) {
-			all = append(all, orrery.Invalidf("%s: only a %s has this field; separate definitions with a line ---", c.name, kind))
+			all = append(all, check.Fieldf(c.name, "only a %s has this field; separate definitions with a line ---", kind))
 		}
 	}
 	switch n.Kind() {
@@ -148,7 +149,7 @@ func (n Named) ToPause(cfg orrery.ClusterConfig) (orrery.Pause, error) {
 func (n Named) ToResource() (orrery.Resource, error) {
 	c := conversion{}
 	if n.Capacity == "" {
-		c.fail(orrery.Invalidf("capacity: missing: expected the amount that the cluster has, such as 1 for a lock"))
+		c.fail(check.Missingf("capacity", "expected the amount that the cluster has, such as 1 for a lock"))
 	}
 	r := orrery.Resource{Name: n.Resource, Description: n.Description, Capacity: c.amount("capacity", n.Capacity)}
 	return r, cmp.Or(c.errs...)
@@ -258,6 +259,7 @@ type DueMove struct {
 	Before time.Time `json:"before,omitzero" doc:"absent if the job was never due"`
 	After  time.Time `json:"after,omitzero" doc:"absent if the job is never due again"`
 	Past   time.Time `json:"past,omitzero" doc:"a new due time that has already passed, and does not run"`
+	Ran    time.Time `json:"ran,omitzero" doc:"a past due time that took the place of the one in after, so that the job runs twice"`
 }
 
 // Holiday is a date of a calendar.
@@ -267,7 +269,7 @@ type Holiday struct {
 	Name     string `json:"name,omitempty"`
 }
 
-// Outlook is what calendars, pauses and backfills have in store for a job.
+// Outlook describes how calendars, pauses and backfills will affect a job.
 type Outlook struct {
 	Warnings []string     `json:"warnings" nullable:"false" doc:"such as a calendar that runs out of dates"`
 	Pauses   []Window     `json:"pauses" nullable:"false" doc:"the current or next window of each pause that covers the job"`

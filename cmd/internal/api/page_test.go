@@ -14,7 +14,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated tables in docs")
@@ -161,7 +161,7 @@ func (p *page) schedules(args []string) string {
 			zone = value
 		}
 	}
-	text, err := os.ReadFile("../../../testdata/schedule/examples.txt")
+	text, err := os.ReadFile("../../../internal/schedule/testdata/examples.txt")
 	if err != nil {
 		p.t.Fatal(err)
 	}

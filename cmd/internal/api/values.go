@@ -14,7 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 )
 
 // Time is an optional instant: null and "" are zero. It is encoded in RFC 3339 format in UTC, and decoded from any
@@ -291,5 +291,24 @@ func (p *Processors) UnmarshalJSON(data []byte) error {
 	for name, options := range all {
 		(*p)[name] = options
 	}
+	return nil
+}
+
+// Scalar is a string that may also be written as a number or a boolean. It keeps its spelling.
+type Scalar string
+
+func (s *Scalar) UnmarshalJSON(data []byte) error {
+	switch data[0] {
+	case '[', '{':
+		return orrery.Invalidf("%s: expected a string, a number or a boolean", excerpt(data))
+	case '"', 'n':
+		return json.Unmarshal(data, (*string)(s))
+	}
+	*s = Scalar(data)
+	return nil
+}
+
+func (s *Scalar) UnmarshalText(text []byte) error {
+	*s = Scalar(text)
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 )
 
 func TestTimeFormats(t *testing.T) {

@@ -18,7 +18,7 @@
 //	spool         the output of attempts on disk
 //	supervisorpb  the messages between agent and supervisor
 //
-// The options of executors and processors are declared in the root package.
+// The options of executors and processors are declared in internal/option/table.go.
 package executor
 
 import (
@@ -41,12 +41,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/call"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/docker"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -152,7 +152,8 @@ type Config struct {
 // unreachable, orders are kept as a set no larger than the Executor's attempts.
 //
 // Each agent starts its own supervisor, so that new attempts get its program, environment and
-// limits. Those of earlier agents stay until their last attempt has ended and was forgotten.
+// limits. The supervisors of earlier agents stay until their last attempt has ended and was
+// forgotten.
 type Client struct {
 	cfg       Config
 	spool     *spool.Spool
@@ -368,8 +369,8 @@ func (c *Client) lookup(fence orrery.Fence) (*peer, *attempt) {
 // closeTimeout is how long Close waits for pending orders to reach the supervisors.
 const closeTimeout = 5 * time.Second
 
-// Close disconnects from the supervisors, whose attempts continue. Those without attempts end.
-// Nothing is delivered after it returns.
+// Close disconnects from the supervisors, whose attempts continue. Supervisors without attempts
+// end. Nothing is delivered after it returns.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	began, peers := c.began, slices.Clone(c.peers)

@@ -15,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/supervisortest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/call"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 )
 
 // hasProcesses reports whether this system has processes for jobs.

@@ -16,7 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 )
 
 // hasProcesses reports whether this system has processes for jobs.
@@ -26,8 +26,8 @@ const hasProcesses = true
 // that still have attempts.
 const maxSupervisors = 8
 
-// slot is a numbered supervisor directory, with its lock, socket and journal. It may be empty.
-type slot struct {
+// supervisorDir is a numbered supervisor directory, with its lock, socket and journal. It may be empty.
+type supervisorDir struct {
 	c      *Client
 	number int
 	dir    string
@@ -46,10 +46,10 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 		}
 	}()
 	var own *peer
-	var free *slot
-	shared := false // with an earlier agent
+	var free *supervisorDir
+	shared := false // the supervisor is shared with an earlier agent
 	for number := 1; number <= maxSupervisors; number++ {
-		s := &slot{c, number, supervisor.Dir(c.cfg.Dir, number)}
+		s := &supervisorDir{c, number, supervisor.Dir(c.cfg.Dir, number)}
 		conn, err := s.connectExisting(ctx)
 		died := err == nil && conn == nil && supervisor.HasResults(s.dir)
 		if died { // a new one reports how the attempts ended
@@ -94,7 +94,7 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 	return peers, nil
 }
 
-func (s *slot) peer(conn *connection) *peer {
+func (s *supervisorDir) peer(conn *connection) *peer {
 	p := s.c.newPeer(conn, s.connectOrStart)
 	p.kill = func() error { return supervisor.Kill(s.dir) }
 	return p
@@ -102,7 +102,7 @@ func (s *slot) peer(conn *connection) *peer {
 
 // connectExisting connects to an earlier agent's supervisor. It returns nil if there is none, or if it
 // holds nothing and has ended.
-func (s *slot) connectExisting(ctx context.Context) (*connection, error) {
+func (s *supervisorDir) connectExisting(ctx context.Context) (*connection, error) {
 	if _, err := os.Stat(s.dir); err != nil {
 		return nil, nil
 	}
@@ -115,9 +115,9 @@ func (s *slot) connectExisting(ctx context.Context) (*connection, error) {
 	}
 }
 
-// connectOrStart connects to the slot's supervisor. It starts one if none answers, or if the
+// connectOrStart connects to the directory's supervisor. It starts one if none answers, or if the
 // existing one is about to exit.
-func (s *slot) connectOrStart(ctx context.Context) (*connection, error) {
+func (s *supervisorDir) connectOrStart(ctx context.Context) (*connection, error) {
 	conn, err := s.connect(ctx, true)
 	if err == nil {
 		if err = s.c.checkProtocol(conn); err != nil {
@@ -127,8 +127,8 @@ func (s *slot) connectOrStart(ctx context.Context) (*connection, error) {
 	return conn, err
 }
 
-// checkProtocol returns an error if a supervisor must not receive attempts: one of an earlier
-// release would ignore run-as. That can happen after a downgrade.
+// checkProtocol returns an error if a supervisor must not receive attempts: a supervisor of an
+// earlier release would ignore run-as. That can happen after a downgrade.
 func (c *Client) checkProtocol(conn *connection) error {
 	if c.cfg.Options.RunAs != "" && conn.protocol < supervisor.ProtocolUsers {
 		return fmt.Errorf("the supervisor speaks protocol %d, run-as needs %d: restart the agent with the installed version", conn.protocol, supervisor.ProtocolUsers)
@@ -140,9 +140,9 @@ func (c *Client) checkProtocol(conn *connection) error {
 // the previous one: it first kills the processes that were left behind.
 const openTimeout = 30 * time.Second
 
-// connect connects to the slot's supervisor, and kills one that is silent for HangTimeout. If
-// there is none, it starts one if start is set, and otherwise returns nil.
-func (s *slot) connect(ctx context.Context, start bool) (*connection, error) {
+// connect connects to the directory's supervisor, and kills it if it is silent for HangTimeout. If
+// there is no supervisor, connect starts one if start is set, and otherwise returns nil.
+func (s *supervisorDir) connect(ctx context.Context, start bool) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.c.cfg.HangTimeout+openTimeout)
 	defer cancel()
 	var started *startedSupervisor
@@ -185,7 +185,7 @@ func (s *slot) connect(ctx context.Context, start bool) (*connection, error) {
 }
 
 // dial connects to the listening supervisor. It returns nil if there is none, or it is ending.
-func (s *slot) dial(ctx context.Context) (*connection, error) {
+func (s *supervisorDir) dial(ctx context.Context) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.c.cfg.HangTimeout)
 	defer cancel()
 	raw, err := supervisor.Dial(ctx, s.dir)
@@ -230,7 +230,7 @@ func (child *startedSupervisor) failed() error {
 
 // start starts a supervisor in its own session, so that it does not receive the agent's
 // signals.
-func (s *slot) start(before *startedSupervisor) (*startedSupervisor, error) {
+func (s *supervisorDir) start(before *startedSupervisor) (*startedSupervisor, error) {
 	command := s.c.cfg.Command
 	if command == nil {
 		self, err := os.Executable()
@@ -272,7 +272,7 @@ func (s *slot) start(before *startedSupervisor) (*startedSupervisor, error) {
 // until its attempts have ended. After an error nothing has changed. Calls must not overlap.
 func (c *Client) Separate(ctx context.Context) error {
 	for number := 2; number <= maxSupervisors; number++ {
-		s := &slot{c, number, supervisor.Dir(c.cfg.Dir, number)}
+		s := &supervisorDir{c, number, supervisor.Dir(c.cfg.Dir, number)}
 		if supervisor.IsRunning(s.dir) || supervisor.HasResults(s.dir) {
 			continue
 		}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
 // hasProcesses reports whether this system has processes for jobs; the sandbox does.

@@ -20,9 +20,10 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-func TestContainers(t *testing.T) {
+func TestContainers_long(t *testing.T) {
 	eachEngine(t, map[string]func(*testing.T, *engine){
 		"options": testContainerOptions, "failures": testContainerFailures, "login": testRegistryLogin, "slow pull": testSlowPull,
 		"termination": testContainerTermination, "restarts": testContainerSurvives, "ends unwatched": testContainerEndsUnwatched,
@@ -395,7 +396,7 @@ func TestDockerMustBeEnabled(t *testing.T) {
 // Access to the engine amounts to root, so run-as must not be a way around the socket's permissions.
 func TestEngineIsOpenedAsJobUser(t *testing.T) {
 	t.Parallel()
-	needRoot(t)
+	longtest.NeedRoot(t)
 	proxy := newProxy(t, filepath.Join(t.TempDir(), "none"))
 	if err := os.Chmod(proxy.socket, 0o600); err != nil {
 		t.Fatal(err)

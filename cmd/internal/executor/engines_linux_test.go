@@ -61,16 +61,16 @@ func eachEngine(t *testing.T, tests map[string]func(*testing.T, *engine)) {
 func findDocker(t *testing.T) (socket string) {
 	e := engine{socket: "/run/docker.sock"}
 	if status, _ := e.ask("GET", "/_ping"); status != http.StatusOK {
-		t.Skip("Docker is not running")
+		longtest.Missing(t, "docker", "no answer at "+e.socket)
 	}
 	return e.socket
 }
 
 func startPodman(t *testing.T) (socket string) {
 	if _, err := exec.LookPath("podman"); err != nil {
-		t.Skip("Podman is not installed")
+		longtest.Missing(t, "podman", err)
 	}
-	needRoot(t)
+	longtest.NeedRoot(t)
 	dir, err := os.MkdirTemp("", "podman") // Podman limits the length of its paths
 	if err != nil {
 		t.Fatal(err)
@@ -171,7 +171,7 @@ func busyboxLayer(t *testing.T) []byte {
 	path, _ := exec.LookPath("busybox")
 	program, _ := os.ReadFile(path)
 	if f, err := elf.NewFile(bytes.NewReader(program)); err != nil || f.Section(".interp") != nil {
-		t.Skip("a static busybox is not installed")
+		longtest.Missing(t, "busybox", "apt-get install busybox-static")
 	}
 	var layer bytes.Buffer
 	w := tar.NewWriter(&layer)

@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -343,7 +344,7 @@ func TestSupervisorDeathKillsKeptChildren(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	if len(ownCgroups(m.dir)) == 0 {
-		t.Skip("no cgroups here")
+		longtest.Missing(t, "cgroups", "cannot create one")
 	}
 	line, pids, _ := server(t, true)
 	m.Start(shellOf(1, map[string]string{"command": line + "; sleep 1000", "keep_children": "true"}))

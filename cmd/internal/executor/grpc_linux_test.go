@@ -28,6 +28,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // serving starts a gRPC health server that reports itself and "shop" as serving. reflect registers its
@@ -90,8 +91,7 @@ func TestGRPCResults(t *testing.T) {
 	piecemeal := serving(t, reflects, grpc.StreamInterceptor(func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 		return handle(srv, fileByFile{s})
 	}))
-	gone := httptest.NewServer(nil)
-	gone.Close()
+	gone := networktest.Address(t)
 	const check, well = "/grpc.health.v1.Health/Check", `{"status":"SERVING"}` + "\n"
 	for name, c := range map[string]struct {
 		config map[string]string
@@ -114,8 +114,8 @@ func TestGRPCResults(t *testing.T) {
 		"a protoset":                         {map[string]string{"url": silent + check, "protoset": protoset}, "", well},
 		"no protoset":                        {map[string]string{"url": silent + check, "protoset": "/etc/passwd"}, "start_failed", "protoset: /etc/passwd: expected the output of protoc --include_imports"},
 		"not in the protoset":                {map[string]string{"url": silent + "/shop.Orders/Close", "protoset": protoset}, "exit", "unknown service shop.Orders: expected one of grpc.health.v1.Health"},
-		"unreachable":                        {map[string]string{"url": gone.Listener.Addr().String() + check}, "exit", "call " + gone.Listener.Addr().String() + ": dial tcp " + gone.Listener.Addr().String() + ": connect: connection refused\n"},
-		"unreachable, expecting UNAVAILABLE": {map[string]string{"url": gone.Listener.Addr().String() + check, "protoset": protoset, "expectCode": "UNAVAILABLE"}, "exit", "call " + gone.Listener.Addr().String() + ": dial tcp "},
+		"unreachable":                        {map[string]string{"url": gone + check}, "exit", "call " + gone + ": dial tcp " + gone + ": connect: connection refused\n"},
+		"unreachable, expecting UNAVAILABLE": {map[string]string{"url": gone + check, "protoset": protoset, "expectCode": "UNAVAILABLE"}, "exit", "call " + gone + ": dial tcp "},
 		"no method":                          {map[string]string{"url": plain}, "start_failed", "url: expected host:port/package.Service/Method"},
 		"TLS":                                {map[string]string{"url": secure + check, "tlsRootCAsFile": ca}, "", well},
 		"TLS, unverified":                    {map[string]string{"url": secure + check, "tlsNoVerifyPeer": "true"}, "", well},

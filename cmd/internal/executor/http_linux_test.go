@@ -30,6 +30,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -77,8 +78,7 @@ func sink(t testing.TB) *httptest.Server {
 func TestHTTPResults(t *testing.T) {
 	t.Parallel()
 	m, s := newMember(t), sink(t)
-	gone := httptest.NewServer(nil)
-	gone.Close()
+	gone := networktest.Address(t)
 	for name, c := range map[string]struct {
 		config map[string]string // url is relative to the sink's
 		reason orrery.Reason
@@ -97,7 +97,7 @@ func TestHTTPResults(t *testing.T) {
 		"a POST that continues as a GET": {map[string]string{"url": "/found", "method": "POST", "body": "b", "redirectPost": "true"}, "", "GET /echo"},
 		"a circle":                       {map[string]string{"url": "/round"}, "exit", "call failed: stopped after 10 redirects"},
 		"too slow":                       {map[string]string{"url": "/slow", "timeout": "1"}, "timeout", "aborted after its timeout of 1s"},
-		"unreachable":                    {map[string]string{"url": gone.URL + "/?password=hidden"}, "exit", "connection refused"},
+		"unreachable":                    {map[string]string{"url": "http://" + gone + "/?password=hidden"}, "exit", "connection refused"},
 		"no url":                         {map[string]string{}, "start_failed", `url "": expected a URL such as https://host/path`},
 		"a url of a file":                {map[string]string{"url": "file:///etc/passwd"}, "start_failed", "expected a URL such as https://host/path"},
 		"no such method":                 {map[string]string{"url": "/ok", "method": "GE T"}, "start_failed", `method "GE T": expected`},

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // kafkaCluster starts a fake Kafka cluster.
@@ -27,7 +28,7 @@ func kafkaCluster(t *testing.T, options ...kfake.Opt) *kfake.Cluster {
 
 func TestMessagesToKafka(t *testing.T) {
 	t.Parallel()
-	m, away, mute := newMember(t), unusedAddress(t), silent(t)
+	m, away, mute := newMember(t), networktest.Address(t), silent(t)
 	plain := kafkaCluster(t)
 	at := plain.ListenAddrs()[0]
 	login := kafkaCluster(t, kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-512", "bob", "hidden/1"), kfake.Superuser("PLAIN", "bob", "hidden/1"))

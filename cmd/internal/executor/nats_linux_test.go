@@ -16,6 +16,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // natsServer starts a NATS server with the user bob, who may not publish to others' secrets.
@@ -39,16 +40,6 @@ func natsServer(t *testing.T, change func(*natsserver.Options)) string {
 	return s.Addr().String()
 }
 
-// unusedAddress returns an address without a server.
-func unusedAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
-	return l.Addr().String()
-}
-
 // silent starts a server that accepts connections and never answers.
 func silent(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -61,7 +52,7 @@ func silent(t *testing.T) string {
 
 func TestMessagesToNATS(t *testing.T) {
 	t.Parallel()
-	m, at, away, mute := newMember(t), natsServer(t, nil), unusedAddress(t), silent(t)
+	m, at, away, mute := newMember(t), natsServer(t, nil), networktest.Address(t), silent(t)
 	conn, err := nats.Connect(at, nats.UserInfo("bob", "hidden/1"))
 	if err != nil {
 		t.Fatal(err)

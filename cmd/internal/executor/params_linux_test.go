@@ -13,7 +13,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -130,7 +131,7 @@ func TestFoldersOfResults(t *testing.T) {
 // A job of another user can write its results, but cannot make the supervisor read a file for it.
 func TestResultsOfAnotherUser(t *testing.T) {
 	t.Parallel()
-	needRoot(t)
+	longtest.NeedRoot(t)
 	dir := openDir(t)
 	private := filepath.Join(dir, "private")
 	if err := os.WriteFile(private, []byte("key=private"), 0o600); err != nil {

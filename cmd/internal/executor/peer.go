@@ -20,7 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -83,13 +83,13 @@ func (c *Client) newPeer(conn *connection, connect func(ctx context.Context) (*c
 		if h.GetEnded() == nil {
 			p.attempts[supervisor.FenceOf(h)] = &attempt{run: h.GetRun(), running: true, leased: true}
 		} else {
-			p.attempts[supervisor.FenceOf(h)] = &attempt{reported: true} // by found
+			p.attempts[supervisor.FenceOf(h)] = &attempt{reported: true} // reported by peer.found
 		}
 	}
 	return p
 }
 
-// connectOnly is find for systems with a single supervisor.
+// connectOnly implements Client.find for systems with a single supervisor.
 func (c *Client) connectOnly(ctx context.Context, connect func(ctx context.Context) (*connection, error)) ([]*peer, error) {
 	conn, err := connect(ctx)
 	if err != nil {

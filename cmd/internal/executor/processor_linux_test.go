@@ -30,6 +30,8 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -261,12 +263,10 @@ func TestFluent(t *testing.T) {
 // Output that is still undelivered when the agent stops is reported in its log.
 func TestUndelivered(t *testing.T) {
 	t.Parallel()
-	gone := httptest.NewServer(nil)
-	gone.Close()
 	dir := t.TempDir()
 	var log bytes.Buffer
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
-	address := "tcp://" + gone.Listener.Addr().String()
+	address := "tcp://" + networktest.Address(t)
 	m.run(processed(1, "echo one", "syslog", map[string]string{"address": address}))
 	m.run(processed(2, "echo two", "syslog", map[string]string{"address": address}))
 	m.Close()
@@ -398,16 +398,16 @@ func newRsyslog(t *testing.T, driver string) *rsyslog {
 	program, err := exec.LookPath("rsyslogd")
 	if err != nil {
 		if program = "/usr/sbin/rsyslogd"; !exists(program) {
-			t.Skip("rsyslog is not installed: apt-get install rsyslog rsyslog-gnutls rsyslog-openssl")
+			longtest.Missing(t, "rsyslog", "apt-get install rsyslog rsyslog-gnutls rsyslog-openssl")
 		}
 	}
 	if found, _ := filepath.Glob("/usr/lib*/*/rsyslog/lmnsd_" + driver + ".so"); len(found) == 0 {
-		t.Skipf("this rsyslog has no driver %s", driver)
+		longtest.Missing(t, "rsyslog", "the driver "+driver+" is not installed")
 	}
 	dir := t.TempDir()
 	certificate, key := certificateOf(t, "logs")
 	s := &rsyslog{
-		plain: unusedAddress(t), secure: unusedAddress(t), packets: unusedAddress(t), strict: unusedAddress(t),
+		plain: networktest.Address(t), secure: networktest.Address(t), packets: networktest.Address(t), strict: networktest.Address(t),
 		socket: filepath.Join(dir, "log"), written: filepath.Join(dir, "written"), certificate: certificate, key: key,
 	}
 	port := func(address string) string {

@@ -18,18 +18,18 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // rabbitMQServer starts Debian's RabbitMQ on loopback and returns its address.
 func rabbitMQServer(t *testing.T) string {
 	const program = "/usr/lib/rabbitmq/bin/rabbitmq-server"
 	if _, err := os.Stat(program); err != nil {
-		t.Skip("RabbitMQ is not installed: apt-get install rabbitmq-server")
+		longtest.Missing(t, "rabbitmq", "apt-get install rabbitmq-server")
 	}
-	dir, at := t.TempDir(), unusedAddress(t)
+	dir, at := t.TempDir(), networktest.Address(t)
 	_, port, _ := net.SplitHostPort(at)
-	_, between, _ := net.SplitHostPort(unusedAddress(t))
-	_, names, _ := net.SplitHostPort(unusedAddress(t))
+	between, names := networktest.Port(t), networktest.Port(t)
 	env := append(os.Environ(), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+names,
 		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", "RABBITMQ_NODE_PORT="+port, "RABBITMQ_DIST_PORT="+between,
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}",
@@ -73,11 +73,11 @@ func rabbitMQServer(t *testing.T) string {
 	}
 }
 
-func TestMessagesToRabbitMQ(t *testing.T) {
+func TestMessagesToRabbitMQ_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	at := rabbitMQServer(t)
-	m, away := newMember(t), unusedAddress(t)
+	m, away := newMember(t), networktest.Address(t)
 	url := "amqp://guest:guest@" + at + "/"
 	conn, err := amqp.Dial(url)
 	if err != nil {

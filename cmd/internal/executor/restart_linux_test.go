@@ -12,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // Jobs get the environment of the current agent, even if an earlier agent left attempts running.
@@ -227,7 +228,7 @@ func TestIdleSupervisorExitsDespiteResults(t *testing.T) {
 // A job that switched to another user is abandoned, and does not block the next supervisor.
 func TestUnkillableJob(t *testing.T) {
 	t.Parallel()
-	needRoot(t)
+	longtest.NeedRoot(t)
 	data, ofDaemon := ofDaemon(t)
 	// Like sudo: a program that becomes root.
 	program := filepath.Join(filepath.Dir(data), "as-root")

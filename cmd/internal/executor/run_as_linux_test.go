@@ -15,14 +15,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
-
-func needRoot(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root may become another user")
-	}
-}
 
 // openDir is a directory that every user may enter, unlike those of t.TempDir.
 func openDir(t *testing.T) string {
@@ -44,7 +39,7 @@ func runAs(user string) func(*executor.Config) {
 // All jobs run as the run-as user, who cannot access the agent's files.
 func TestJobsRunAsTheMembersUser(t *testing.T) {
 	t.Parallel()
-	needRoot(t)
+	longtest.NeedRoot(t)
 	dir := openDir(t)
 	m := boot(t, dir, "r1", runAs("nobody, daemon:daemon"))
 	if r := m.run(startOf(nextFence(), "echo written by another job")); !r.Succeeded {
@@ -79,7 +74,7 @@ func TestJobsRunAsTheMembersUser(t *testing.T) {
 // Files that a job names are accessed as the user that it runs as.
 func TestFilesAreAccessedAsRunAsUser(t *testing.T) {
 	t.Parallel()
-	needRoot(t)
+	longtest.NeedRoot(t)
 	dir := openDir(t)
 	t.Cleanup(func() { stopSupervisor(t, dir) })
 	closed, open := filepath.Join(dir, "closed"), filepath.Join(dir, "open")
@@ -155,7 +150,7 @@ func superviseAsUser(args []string, capabilities ...uintptr) {
 
 // ofDaemon returns a data directory whose supervisor runs as the user daemon, and the option for that.
 func ofDaemon(t *testing.T) (data string, change func(*executor.Config)) {
-	needRoot(t)
+	longtest.NeedRoot(t)
 	dir := openDir(t)
 	program := filepath.Join(dir, "program") // other users may not be able to reach the test binary
 	copyProgram(t, program)

@@ -7,13 +7,14 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // The member's first user and its further ones are out of reach for a job of a scope, and so are their files.
 func TestAJobRunsOnlyAsTheUserOfItsScope(t *testing.T) {
 	t.Parallel()
-	needRoot(t)
+	longtest.NeedRoot(t)
 	dir := openDir(t)
 	t.Cleanup(func() { stopSupervisor(t, dir) })
 	logs := filepath.Join(dir, "logs")

@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -93,9 +94,7 @@ echo "${ORRERY_ENCRYPT-none}"`)
 
 func TestShellRunsAsAnotherUser(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("only root may become another user")
-	}
+	longtest.NeedRoot(t)
 	m := newMember(t)
 	r := m.run(shellOf(1, map[string]string{"command": "id -un; id -gn; echo $HOME", "shell": "true", "su": "nobody:daemon", "cwd": "/"}))
 	if lines := strings.Split(string(r.Output), "\n"); len(lines) < 3 || lines[0] != "nobody" || lines[1] != "daemon" || lines[2] == "/root" {
@@ -384,9 +383,7 @@ func TestJobsHaveExactTimers(t *testing.T) {
 // Another user gets their own home and name, an output that they can open by name, and a working
 // directory that they may enter.
 func TestAnotherUser(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root may become another user")
-	}
+	longtest.NeedRoot(t)
 	closed := filepath.Join(t.TempDir(), "closed")
 	if err := os.Mkdir(closed, 0o700); err != nil {
 		t.Fatal(err)

@@ -215,7 +215,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"moveJobs": true, "runJob": true, "runJobToo": true, "bulk": true, "toggleJob": true, "enableJob": true, "disableJob": true, "clearHistory": true, "rerunEarly": true, "cancelExecution": true,
 		"pause": true, "unpause": true, "pauseSchedule": true, "resumeSchedule": true, "setSecret": true, "removeSecret": true,
 		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true, "pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
-		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryExecution": true, "markDone": true,
+		"putResource": true, "deleteResource": true, "cancelBooking": true, "releaseExecution": true, "retryExecution": true, "markDone": true,
 		"putScope": true, "deleteScope": true, "createToken": true, "revokeToken": true, "revokeTokens": true,
 		"book": true, // the booking has its author instead
 	}

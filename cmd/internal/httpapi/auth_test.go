@@ -14,15 +14,16 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
-func tokens(t testing.TB, lines ...string) []httpapi.Token {
+func tokens(t testing.TB, lines ...string) []auth.Token {
 	t.Helper()
-	list := make([]httpapi.Token, len(lines))
+	list := make([]auth.Token, len(lines))
 	for i, line := range lines {
 		var err error
-		if list[i], err = httpapi.ParseToken(line); err != nil {
+		if list[i], err = auth.ParseToken(line); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -78,10 +79,10 @@ func TestHostHeaderIsChecked(t *testing.T) {
 	}
 	eventually(t, "the operator reads which key to set", func() bool { return strings.Contains(log.String(), "http-hosts") })
 
-	w.a.api.SetHosts([]string{"rebound.example"})
+	w.a.api.Gate.SetHosts([]string{"rebound.example"})
 	ask("rebound.example", "/v1/jobs").want(200, "")
 
-	w.a.api.SetTokens(tokens(t, httpapi.TokenLine("x", "read", secret)))
+	w.a.api.Gate.SetTokens(tokens(t, auth.TokenLine("x", "read", secret)))
 	ask("other.example", "/v1/jobs", "Authorization: Bearer "+secret).want(200, "") // browsers never add it automatically
 	password := asPassword("x", secret)
 	ask("other.example", "/v1/jobs", password).want(200, "")
@@ -94,7 +95,7 @@ func TestInvalidHosts(t *testing.T) {
 	for host, ok := range map[string]bool{
 		"a": true, "a.b-c.d_e": true, "*.a": true, "a.": true, "": false, "*": false, "a:80": false, "http://a": false, "a/b": false, "*a": false, "a..b": false,
 	} {
-		if err := httpapi.CheckHost(host); (err == nil) != ok {
+		if err := auth.CheckHost(host); (err == nil) != ok {
 			t.Errorf("%q: %v", host, err)
 		}
 	}
@@ -107,7 +108,7 @@ func TestWildcardOriginNeedsTokens(t *testing.T) {
 	if r := w.a.ask("GET", "/v1/jobs", "", page, "Authorization: Bearer "+secret+"read").want(200, ""); r.header.Get("Access-Control-Allow-Origin") == "" {
 		t.Errorf("%v", r.header)
 	}
-	w.a.api.SetTokens(nil)
+	w.a.api.Gate.SetTokens(nil)
 	if r := w.a.ask("GET", "/v1/jobs", "", page); r.header.Get("Access-Control-Allow-Origin") != "" {
 		t.Errorf("%v", r.header)
 	}
@@ -116,8 +117,8 @@ func TestWildcardOriginNeedsTokens(t *testing.T) {
 
 // Revoking a token ends its streams, on the server and on a member that forwards them.
 func TestRevokingATokenEndsItsStreams(t *testing.T) {
-	line := func(scope string) string { return httpapi.TokenLine("x", scope, secret) }
-	for name, after := range map[string][]string{"revoked": {httpapi.TokenLine("y", "admin", "another")}, "may do less": {line("read")}, "all revoked": nil} {
+	line := func(scope string) string { return auth.TokenLine("x", scope, secret) }
+	for name, after := range map[string][]string{"revoked": {auth.TokenLine("y", "admin", "another")}, "may do less": {line("read")}, "all revoked": nil} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, func(o *httpapi.Options) { o.Tokens = tokens(t, line("write")) })
 			authorization := "Authorization: Bearer " + secret
@@ -130,11 +131,11 @@ func TestRevokingATokenEndsItsStreams(t *testing.T) {
 				go func() { waited <- m.ask("POST", "/v1/jobs/long?wait=1h", "", authorization) }()
 				eventually(t, "three are open", func() bool { return m.api.UnderWay() >= 3 })
 
-				m.api.SetTokens(tokens(t, line("admin"))) // it keeps all its rights
+				m.api.Gate.SetTokens(tokens(t, line("admin"))) // it keeps all its rights
 				if n := m.api.UnderWay(); n < 3 {
 					t.Errorf("%d are open", n)
 				}
-				m.api.SetTokens(tokens(t, after...))
+				m.api.Gate.SetTokens(tokens(t, after...))
 				m.ends(events)
 				m.ends(output)
 				select {
@@ -143,7 +144,7 @@ func TestRevokingATokenEndsItsStreams(t *testing.T) {
 				case <-afterPatience():
 					t.Fatal("it waits on")
 				}
-				m.api.SetTokens(tokens(t, line("write")))
+				m.api.Gate.SetTokens(tokens(t, line("write")))
 			}
 		})
 	}
@@ -153,7 +154,7 @@ func TestRevokingATokenEndsItsStreams(t *testing.T) {
 func TestFirstTokenEndsAnonymousStreams(t *testing.T) {
 	w := newWorld(t)
 	events := w.a.listen("/v1/events")
-	w.a.api.SetTokens(tokens(t, httpapi.TokenLine("x", "read", secret)))
+	w.a.api.Gate.SetTokens(tokens(t, auth.TokenLine("x", "read", secret)))
 	w.a.ends(events)
 }
 

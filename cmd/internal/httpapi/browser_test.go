@@ -12,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
@@ -72,14 +73,14 @@ func TestSessionHasTheRightsOfItsToken(t *testing.T) {
 	if gone := w.b.page("DELETE", "/v1/session", "", cookie).want(204, ""); gone.header.Get("Set-Cookie") != "orrery=; Max-Age=0; HttpOnly; SameSite=Strict" {
 		t.Errorf("set %s", gone.header.Get("Set-Cookie"))
 	}
-	w.a.api.SetTokens(tokens(t, httpapi.TokenLine("runner", "run", "another token")))
+	w.a.api.Gate.SetTokens(tokens(t, auth.TokenLine("runner", "run", "another token")))
 	w.a.page("GET", "/v1/jobs", "", cookie).want(401, "log in again")
 }
 
 func TestInvalidSessions(t *testing.T) {
 	w := newWorld(t, withTokens, withKey)
 	other := newWorld(t, withTokens)
-	runner := tokens(t, httpapi.TokenLine("runner", "run", secret+"run"))[0]
+	runner := tokens(t, auth.TokenLine("runner", "run", secret+"run"))[0]
 	in := func(d time.Duration) string { return w.a.api.CookieUntil(runner, "localhost", time.Now().Add(d)) }
 	w.a.page("GET", "/v1/jobs", "", in(time.Hour)).want(200, "")
 	parts := strings.Split(in(time.Hour), ".")
@@ -99,7 +100,7 @@ func TestInvalidSessions(t *testing.T) {
 // Only responses under the path of the first cookie renew it: under another path, a browser would store a second one.
 func TestActiveSessionIsRenewed(t *testing.T) {
 	w := newWorld(t, withTokens, withKey)
-	runner := tokens(t, httpapi.TokenLine("runner", "run", secret+"run"))[0]
+	runner := tokens(t, auth.TokenLine("runner", "run", secret+"run"))[0]
 	for left, again := range map[time.Duration]bool{5 * time.Hour: true, 7 * time.Hour: false} {
 		cookie := w.a.api.CookieUntil(runner, "localhost", time.Now().Add(left))
 		if r := w.a.page("GET", "/v1/jobs/none/next", "", cookie); r.cookie() != "" {
@@ -118,7 +119,7 @@ func TestActiveSessionIsRenewed(t *testing.T) {
 // A stream ends when its session expires; the page reconnects with its renewed cookie.
 func TestSessionExpiryEndsItsStreams(t *testing.T) {
 	w := newWorld(t, withTokens, withKey)
-	runner := tokens(t, httpapi.TokenLine("runner", "run", secret+"run"))[0]
+	runner := tokens(t, auth.TokenLine("runner", "run", secret+"run"))[0]
 	w.a.ask("POST", "/v1/jobs", job("long", "hang on"), "Authorization: Bearer "+secret+"write").want(201, "")
 	for _, m := range []*member{w.a, w.b} {
 		cookie := w.a.api.CookieUntil(runner, "localhost", time.Now().Add(300*time.Millisecond))
@@ -131,7 +132,7 @@ func TestLogin(t *testing.T) {
 	w := newWorld(t, withTokens, withKey, func(o *httpapi.Options) { o.Log = slog.New(slog.NewTextHandler(log, nil)) })
 	w.a.page("POST", "/v1/session", login("wrong"), "").want(401, "does not know the token")
 	w.a.page("POST", "/v1/session", login(""), "").want(400, "token: missing")
-	w.a.page("POST", "/v1/session", login(httpapi.TokenLine("x", "run", secret+"run")), "").want(400, "expected the token itself")
+	w.a.page("POST", "/v1/session", login(auth.TokenLine("x", "run", secret+"run")), "").want(400, "expected the token itself")
 	w.a.page("POST", "/v1/session", login(secret+"run"), "", "Origin: http://evil.example").want(403, "another origin")
 	if strings.Contains(log.String(), secret) {
 		t.Error("the log has the token")
@@ -147,7 +148,7 @@ func TestLogin(t *testing.T) {
 	if !strings.Contains(log.String(), "audit.who=runner") || !strings.Contains(log.String(), "audit.action=log_in") {
 		t.Errorf("the log does not name who logged in: %s", log.String())
 	}
-	w.a.api.SetTokens(nil)
+	w.a.api.Gate.SetTokens(nil)
 	if r := w.a.page("POST", "/v1/session", login(""), "").want(200, `"tokens":false`); r.cookie() != "" {
 		t.Errorf("a cookie without a login: %v", r.header)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
@@ -228,10 +229,10 @@ const secret = "a long secret"
 
 func withTokens(o *httpapi.Options) {
 	for _, line := range []string{
-		httpapi.TokenLine("reader", "read", secret+"read"), httpapi.TokenLine("runner", "read+run", secret+"run"),
-		httpapi.TokenLine("writer", "write", secret+"write"), httpapi.TokenLine("boss", "admin", secret+"admin"),
+		auth.TokenLine("reader", "read", secret+"read"), auth.TokenLine("runner", "read+run", secret+"run"),
+		auth.TokenLine("writer", "write", secret+"write"), auth.TokenLine("boss", "admin", secret+"admin"),
 	} {
-		t, err := httpapi.ParseToken(line)
+		t, err := auth.ParseToken(line)
 		if err != nil {
 			panic(err)
 		}
@@ -270,7 +271,7 @@ func TestTokens(t *testing.T) {
 	w.b.ask("POST", "/v1/raft/transfer-leader", "", with("admin")).want(200, "")
 	w.b.ask("GET", "/v1/raft/peers", "", with("read")).want(200, "")
 
-	w.a.api.SetTokens(nil)
+	w.a.api.Gate.SetTokens(nil)
 	w.a.ask("GET", "/v1/jobs", "").want(200, "")
 	eventually(t, "the audit line is logged", func() bool {
 		text := log.String()
@@ -323,8 +324,8 @@ func TestVariables(t *testing.T) {
 
 func TestInvalidTokenLines(t *testing.T) {
 	hash := strings.Repeat("ab", 32)
-	for _, line := range []string{"", "a", "a:read", ":read:" + hash, "a:god:" + hash, "a:read:", "a:read:" + hash[2:], "a:read:" + hash + ":x", "a::" + hash, httpapi.TokenLine("a", "read", "")} {
-		if _, err := httpapi.ParseToken(line); orrery.CodeOf(err) != orrery.Invalid {
+	for _, line := range []string{"", "a", "a:read", ":read:" + hash, "a:god:" + hash, "a:read:", "a:read:" + hash[2:], "a:read:" + hash + ":x", "a::" + hash, auth.TokenLine("a", "read", "")} {
+		if _, err := auth.ParseToken(line); orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%q: %v", line, err)
 		}
 	}
@@ -335,10 +336,10 @@ func TestExposure(t *testing.T) {
 		"127.0.0.1:8080": true, "localhost:8080": true, "[::1]:8080": true, ":8080": false, "0.0.0.0:8080": false, "[::]:8080": false,
 		"10.0.0.1:8080": false, "example.org:80": false, "": false,
 	} {
-		if err := httpapi.CheckExposure(addr, 0, false, false); (err == nil) != loopback {
+		if err := auth.CheckExposure(addr, 0, false, false); (err == nil) != loopback {
 			t.Errorf("%q: %v", addr, err)
 		}
-		for _, err := range []error{httpapi.CheckExposure(addr, 1, false, false), httpapi.CheckExposure(addr, 0, true, false), httpapi.CheckExposure(addr, 0, false, true)} {
+		for _, err := range []error{auth.CheckExposure(addr, 1, false, false), auth.CheckExposure(addr, 0, true, false), auth.CheckExposure(addr, 0, false, true)} {
 			if err != nil {
 				t.Errorf("%q: %v", addr, err)
 			}

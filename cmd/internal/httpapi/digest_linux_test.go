@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/digest"
 )
 
 // BenchmarkDigests measures the CPU time that one second of a busy cluster costs the member and all its readers,
@@ -26,8 +28,7 @@ func BenchmarkDigests(b *testing.B) {
 			server := Server(a)
 			go func() { _ = server.Serve(listener) }()
 			defer server.Close()
-			_, leave := a.digests.join() // events are consumed even without readers
-			defer leave()
+			defer a.digests.Open(digest.Filter{}).Close() // events are consumed even without readers
 			var delivered sync.WaitGroup
 			for range load.readers {
 				conn, err := net.Dial("tcp", listener.Addr().String())
@@ -56,7 +57,7 @@ func BenchmarkDigests(b *testing.B) {
 			id := 1
 			for b.Loop() {
 				delivered.Add(load.readers)
-				second := time.After(digestEvery)
+				second := time.After(digest.Every)
 				member.steps(id, id+load.events/5)
 				id += load.events / 5
 				delivered.Wait()

@@ -19,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -201,8 +202,8 @@ type waiting struct{ alone }
 
 func (waiting) Leader() string          { return "" }
 func (waiting) Lags() map[string]uint64 { return nil }
-func (waiting) Standing() Standing {
-	return Standing{CaughtUp: true, Waits: "missing: s2, s3", Since: time.Now().Add(-time.Hour)}
+func (waiting) Standing() gateway.Standing {
+	return gateway.Standing{CaughtUp: true, Waits: "missing: s2, s3", Since: time.Now().Add(-time.Hour)}
 }
 
 func (waiting) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
@@ -254,6 +255,7 @@ func (c crowd) RoundTripper(name string) http.RoundTripper {
 
 // If there are too many members to probe, servers come first.
 func TestServersAreProbedFirst(t *testing.T) {
+	const maxProbed = 100
 	c := crowd{asked: &sync.Map{}}
 	for i := range 2 * maxProbed {
 		c.members = append(c.members, api.Member{Name: fmt.Sprint(i), Status: api.MemberAlive, Server: i%40 == 0})
@@ -276,13 +278,13 @@ func TestServersAreProbedFirst(t *testing.T) {
 // starting is a server without a leader that has not caught up.
 type starting struct{ waiting }
 
-func (starting) Self() Self         { return Self{Name: "a", Server: true} }
-func (starting) Standing() Standing { return Standing{Waits: "missing: s2, s3"} }
+func (starting) Self() gateway.Self         { return gateway.Self{Name: "a", Server: true} }
+func (starting) Standing() gateway.Standing { return gateway.Standing{Waits: "missing: s2, s3"} }
 
 // knowing is a server without a leader that had caught up.
 type knowing struct{ waiting }
 
-func (knowing) Self() Self { return Self{Name: "a", Server: true} }
+func (knowing) Self() gateway.Self { return gateway.Self{Name: "a", Server: true} }
 func (knowing) Backup(_ context.Context, to io.Writer) error {
 	_, err := io.WriteString(to, "the state")
 	return err
@@ -339,7 +341,7 @@ func TestClosedStreamsLeakNothing(t *testing.T) {
 						if current := member.listeners.Load(); current != 0 {
 							t.Fatalf("%d subscribers without a client", current)
 						}
-						if calls := len(a.active.calls); calls != 0 {
+						if calls := len(a.Gate.active.calls); calls != 0 {
 							t.Fatalf("%d calls are active without a client", calls)
 						}
 					}

@@ -288,7 +288,7 @@ func TestOutputIsFollowed(t *testing.T) {
 	events := w.a.listen("/v1/jobs/short/executions/" + id + "/output?follow")
 	w.a.next(events, "output", "brief")
 	end := w.a.next(events, "end", "")
-	var ended httpapi.EndEvent
+	var ended api.EndEvent
 	if err := json.Unmarshal([]byte(end.data), &ended); err != nil || ended.Execution.State != "succeeded" {
 		t.Errorf("%v: %s", err, end.data)
 	}
@@ -373,7 +373,7 @@ func TestEventsAreStreamed(t *testing.T) {
 	w := newWorld(t)
 	for _, m := range []*member{w.a, w.b} { // the agent forwards it
 		events, some := m.listen("/v1/events"), m.listen("/v1/events?job=x-"+m.name+"&kind=job_put,job_deleted", "Last-Event-ID: 1")
-		var begin httpapi.BeginEvent
+		var begin api.BeginEvent
 		if err := json.Unmarshal([]byte(m.next(events, "begin", "").data), &begin); err != nil || begin.Member != "a" || begin.Missed {
 			t.Errorf("%v, %+v", err, begin)
 		}

@@ -1,14 +1,20 @@
 package httpapi
 
 import (
+	"cmp"
+	"context"
 	"net/http"
 	"reflect"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
 // Document is the OpenAPI document as a value.
@@ -16,16 +22,16 @@ var Document = sync.OnceValue(func() *huma.OpenAPI { return document("test") })
 
 // UnderWay returns the number of calls in progress.
 func (a *API) UnderWay() int {
-	a.active.mu.Lock()
-	defer a.active.mu.Unlock()
-	return len(a.active.calls)
+	a.Gate.active.mu.Lock()
+	defer a.Gate.active.mu.Unlock()
+	return len(a.Gate.active.calls)
 }
 
 // Guessers returns the number of addresses that are tracked for wrong tokens.
 func (a *API) Guessers() int {
-	a.guesses.wrong.mu.Lock()
-	defer a.guesses.wrong.mu.Unlock()
-	return len(a.guesses.wrong.clients)
+	a.Gate.guesses.wrong.mu.Lock()
+	defer a.Gate.guesses.wrong.mu.Unlock()
+	return len(a.Gate.guesses.wrong.clients)
 }
 
 // AuditActions maps the id of each privileged operation to its audit action, or to "" if it has none.
@@ -46,11 +52,16 @@ type Operation struct {
 	Public, Cluster  bool // it needs no token; it needs the role in the whole cluster
 }
 
-// Operations is the whole table.
+var methods = []string{"GET", "PUT", "PATCH", "POST", "DELETE"}
+
+// Operations is the whole table: the reads first, so that a test has not yet changed what they show.
 func Operations() (all []Operation) {
 	for _, op := range operations {
 		all = append(all, Operation{op.id, op.method, op.path, op.needs.role, op.needs == public, op.needs.reach == allScopes})
 	}
+	slices.SortStableFunc(all, func(x, y Operation) int {
+		return cmp.Or(slices.Index(methods, x.Method)-slices.Index(methods, y.Method), strings.Compare(x.Path, y.Path))
+	})
 	return all
 }
 
@@ -65,8 +76,8 @@ func ResponseTypes() (all []reflect.Type) {
 }
 
 // CookieUntil returns the session cookie for a token, expiry and host.
-func (a *API) CookieUntil(t Token, host string, until time.Time) string {
-	cookie := a.sessions.cookie(&http.Request{Host: host}, caller{name: t.Name, token: t.hash, until: until}, overPlaintext)
+func (a *API) CookieUntil(t auth.Token, host string, until time.Time) string {
+	cookie := a.Gate.sessions.cookie(&http.Request{Host: host}, caller{Caller: gateway.Caller{Name: t.Name}, token: t.Hash, until: until}, overPlaintext)
 	return cookie.Name + "=" + cookie.Value
 }
 
@@ -82,5 +93,6 @@ func Answering(h http.HandlerFunc) http.Handler {
 
 // CreateLogin stores a login, as after a person has authenticated.
 func (a *API) CreateLogin(token, person string, groups []string, until time.Time) error {
-	return a.createLogin(&call{api: a, r: &http.Request{}}, hashToken(token), person, groups, until)
+	hash := auth.HashToken(token)
+	return a.gateway.AsMember(context.Background()).CreateLogin(hash[:], person, groups, until)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
 
 func behindProxies(o *httpapi.Options) {
@@ -37,7 +38,7 @@ func TestTheAuditLogNamesTheClientBehindAProxy(t *testing.T) {
 			t.Errorf("%s: from %q, want %q", header, got, want)
 		}
 	}
-	w.a.api.SetTrustedProxies(nil)
+	w.a.api.Gate.SetTrustedProxies(nil)
 	if got := from("203.0.113.7"); got != "127.0.0.1, which claims 203.0.113.7" {
 		t.Errorf("through an untrusted proxy: from %q", got)
 	}
@@ -124,12 +125,12 @@ func TestStrangersLearnNothingOfMembers(t *testing.T) {
 }
 
 func TestTwoLinesForOneTokenAreRefused(t *testing.T) {
-	line := func(name, scope, token string) httpapi.Token {
-		parsed, _ := httpapi.ParseToken(httpapi.TokenLine(name, scope, token))
+	line := func(name, scope, token string) auth.Token {
+		parsed, _ := auth.ParseToken(auth.TokenLine(name, scope, token))
 		return parsed
 	}
-	for other, ok := range map[httpapi.Token]bool{line("a", "read", "x"): true, line("a", "admin", "y"): true, line("a", "admin", "x"): false, line("b", "read", "x"): false} {
-		if err := httpapi.CheckTokens([]httpapi.Token{line("a", "read", "x"), other}); (err == nil) != ok {
+	for other, ok := range map[auth.Token]bool{line("a", "read", "x"): true, line("a", "admin", "y"): true, line("a", "admin", "x"): false, line("b", "read", "x"): false} {
+		if err := auth.CheckTokens([]auth.Token{line("a", "read", "x"), other}); (err == nil) != ok {
 			t.Errorf("with %s (%s): %v", other.Name, other.Role, err)
 		}
 	}

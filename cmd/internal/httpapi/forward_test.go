@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -22,8 +23,8 @@ type follower struct {
 }
 
 func (f *follower) Leader() string { return f.leader }
-func (f *follower) Standing() Standing {
-	s := Standing{Leader: f.leader, CaughtUp: !f.starts}
+func (f *follower) Standing() gateway.Standing {
+	s := gateway.Standing{Leader: f.leader, CaughtUp: !f.starts}
 	if f.leader == "" {
 		s.Waits = "missing: s2, s3"
 	}

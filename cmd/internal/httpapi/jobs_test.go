@@ -13,7 +13,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -620,13 +620,7 @@ func TestAJobOfAnEarlierReleaseCanBeEdited(t *testing.T) {
 			w := newWorld(t)
 			old := orrery.Job{Name: "old", Schedule: "@manually", Executor: "shell", ExecutorConfig: map[string]string{"command": "true"}}
 			spoil(&old)
-			entry, err := wire.EncodeEntry(&orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{
-				{AtNs: 1, Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(old)}}},
-			}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			w.Propose(0, 1, entry)
+			w.machine.Commit(&orrerypb.Command{AtNs: 1, Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(old)}}})
 			eventually(t, "the job", func() bool { return w.a.ask("GET", "/v1/jobs/old", "").status == 200 })
 			stored := w.a.ask("GET", "/v1/jobs/old", "").body
 			edited := strings.Replace(stored, `"retries":0`, `"retries":3`, 1)

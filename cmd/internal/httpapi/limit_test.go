@@ -8,26 +8,25 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // alone is a backend without a state.
 type alone struct{ Backend }
 
-func (alone) Self() Self            { return Self{Name: "a"} }
-func (alone) Leader() string        { return "a" }
-func (alone) Ready() error          { return nil }
-func (alone) Standing() Standing    { return Standing{Leader: "a", CaughtUp: true} }
-func (alone) Members() []api.Member { return nil }
+func (alone) Self() gateway.Self         { return gateway.Self{Name: "a"} }
+func (alone) Leader() string             { return "a" }
+func (alone) Ready() error               { return nil }
+func (alone) Standing() gateway.Standing { return gateway.Standing{Leader: "a", CaughtUp: true} }
+func (alone) Members() []api.Member      { return nil }
 func (alone) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 	return &orrerypb.Response{}, nil
 }
@@ -115,7 +114,7 @@ func TestFullMembersRefuse(t *testing.T) {
 		return fmt.Sprint(w.Code, " ", w.Header().Get("Retry-After"), " ", w.Body)
 	}
 	for range maxLists {
-		a.longLists.tryAcquire()
+		a.longLists.TryAcquire(1)
 	}
 	if got := ask("POST", "/v1/jobs:plan", 2<<20); !strings.HasPrefix(got, "429 5 ") || !strings.Contains(got, "2 long lists of jobs are being processed") {
 		t.Error(got)
@@ -124,7 +123,7 @@ func TestFullMembersRefuse(t *testing.T) {
 		t.Errorf("without a Content-Length: %s", got)
 	}
 	for range maxRequests {
-		a.requests.tryAcquire()
+		a.requests.TryAcquire(1)
 	}
 	if got := ask("GET", "/v1/jobs", 0); !strings.HasPrefix(got, "429 5 ") || !strings.Contains(got, "a is already serving 4000 requests") {
 		t.Error(got)
@@ -163,7 +162,7 @@ func TestTablesOfClientsAreBounded(t *testing.T) {
 			if l := rates.limiter(client); n < busy {
 				l.Allow()
 			}
-			g.record(&http.Request{RemoteAddr: client + ":1"}, hashToken("right"), true)
+			g.record(&http.Request{RemoteAddr: client + ":1"}, auth.HashToken("right"), true)
 		}
 		if len(rates.clients) != left || len(g.valid) != 1 {
 			t.Errorf("of %d clients, %d of them busy, %d and %d are known, want %d and the last one", maxClients+1, busy, len(rates.clients), len(g.valid), left)
@@ -171,57 +170,15 @@ func TestTablesOfClientsAreBounded(t *testing.T) {
 	}
 }
 
-// Decoding a megabyte allocates a bounded amount, whatever it contains.
-func TestAllocationsOfLists(t *testing.T) {
-	var names strings.Builder
-	for i := range 60_000 {
-		fmt.Fprintf(&names, `"nam%d":1,`, i)
-	}
-	for name, list := range map[string]string{
-		"nothing":       "[{}" + strings.Repeat(",{}", 300_000) + "]",
-		"unknown names": "[{" + names.String() + `"name":"a"}]`,
-	} {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		d := planner{api: New(alone{}, Options{}), ctx: t.Context(), wanted: map[string]*listedJob{}}
-		if _, _, err := definition.DecodeJobs([]byte(list), d.add); len(d.invalid) == 0 {
-			t.Errorf("%s: nothing is wrong: %v", name, err)
-		}
-		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 50<<20 {
-			t.Errorf("%s: it took %d MB", name, (after.TotalAlloc-before.TotalAlloc)>>20)
-		}
-	}
-}
-
 // Only a currently valid token bypasses the throttle.
 func TestARevokedTokenIsAGuess(t *testing.T) {
 	g, r := newGuesses(), httptest.NewRequest("GET", "/", nil)
-	token := hashToken("x")
+	token := auth.HashToken("x")
 	for _, right := range []bool{true, false, true} {
 		if g.record(r, token, right); g.has(tokenUse{sourceOf(r), token}) != right {
 			t.Errorf("a token is known as right although it was %t", right)
 		}
 	}
-}
-
-// The last request is sent before the first gets its response.
-func TestSequencedRequestsArePipelined(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var sent string
-		all := []jobChange{{name: "a"}, {name: "b"}, {name: "c"}}
-		var wait sync.WaitGroup
-		wait.Add(len(all))
-		inSequence(t.Context(), all, func(ctx context.Context, d jobChange) error {
-			sent += d.name
-			Sent(ctx)
-			wait.Done()
-			wait.Wait()
-			return nil
-		})
-		if sent != "abc" {
-			t.Errorf("sent in the order %s", sent)
-		}
-	})
 }
 
 // Each compressor takes memory, so beyond the limit responses are sent uncompressed.
@@ -237,13 +194,13 @@ func TestCompressorsAreLimited(t *testing.T) {
 		return recorder.Header().Get("Content-Encoding")
 	}
 	taken := 0
-	for ; compressors.tryAcquire(); taken++ {
+	for ; compressors.TryAcquire(1); taken++ {
 	}
 	if got := ask(); got != "" {
 		t.Errorf("beside %d others one is sent as %q", taken, got)
 	}
 	for range taken {
-		compressors.release()
+		compressors.Release(1)
 	}
 	if got := ask(); got != "gzip" {
 		t.Errorf("alone it is sent as %q", got)

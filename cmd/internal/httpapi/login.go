@@ -11,8 +11,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/login"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -21,8 +21,36 @@ import (
 //	page ──POST /v1/login──▶ cookie with the flow, and the URL of the provider
 //	provider ──GET /v1/callback──▶ a login in the state, and its cookie or its half for a command
 //	page ──GET /v1/login──▶ only after a failure: the reason, from a cookie, which no link can forge
+//
+// These routes are for people who have no token yet.
 
-// logins is the configuration of that.
+var loginRoutes = []operation{{
+	method:     "GET",
+	path:       "/v1/login",
+	id:         "provider",
+	summary:    "the identity provider at which people log in, if there is one",
+	standalone: true,
+	response:   typeOf[api.Provider](),
+	handler:    plain(showProvider),
+}, {
+	method:   "POST",
+	path:     "/v1/login",
+	id:       "beginLogin",
+	summary:  "begin a login at the identity provider; for the web interface",
+	body:     bodyLoginStart,
+	response: typeOf[api.LoginStarted](),
+	handler:  plain(beginLogin),
+}, {
+	method:  "GET",
+	path:    "/v1/callback",
+	id:      "finishLogin",
+	summary: "where the identity provider returns the browser",
+	status:  http.StatusSeeOther,
+	media:   "text/html",
+	handler: withParams(finishLogin),
+}}
+
+// logins says how people log in.
 type logins struct {
 	provider *login.Provider
 	url      string // of the API as browsers see it, without a slash at its end
@@ -30,10 +58,9 @@ type logins struct {
 	rates    *rates
 }
 
-// SetProvider lets people log in at a provider, each for the given time. url is that of the API as browsers see it. It
-// may be called while requests are served.
-func (a *API) SetProvider(p *login.Provider, url string, lasts time.Duration) {
-	a.logins.Store(&logins{p, strings.TrimRight(url, "/"), lasts, newRates(loginsPerSecond, loginBurst)})
+// SetProvider lets people log in at a provider, each for the given time. url is that of the API as browsers see it.
+func (g *Gate) SetProvider(p *login.Provider, url string, lasts time.Duration) {
+	g.logins.Store(&logins{p, strings.TrimRight(url, "/"), lasts, newRates(loginsPerSecond, loginBurst)})
 }
 
 const (
@@ -60,10 +87,10 @@ type pendingLogin struct {
 func flowCookie(state string) string { return fmt.Sprintf("orrery-flow-%.8s", state) }
 
 // showProvider says how people log in.
-func (a *API) showProvider(c *call) error {
+func showProvider(c *call) error {
 	c.w.Header().Set("Cache-Control", "no-store")
 	var shown api.Provider
-	if l := a.logins.Load(); l != nil {
+	if l := c.api.Gate.logins.Load(); l != nil {
 		shown.Name, shown.URL = l.provider.Name(), l.url+"/ui/"
 		l.takeCookie(c, refusalCookie, &shown.Refused)
 	}
@@ -71,9 +98,9 @@ func (a *API) showProvider(c *call) error {
 }
 
 // admitLogin returns the provider, unless there is none or the client calls it too often.
-func (a *API) admitLogin(c *call) (*logins, error) {
+func admitLogin(c *call) (*logins, error) {
 	c.w.Header().Set("Cache-Control", "no-store")
-	l := a.logins.Load()
+	l := c.api.Gate.logins.Load()
 	if l == nil {
 		return nil, orrery.Errorf(orrery.NotFound, "this member has no identity provider: set oidc-issuer on all members that browsers reach")
 	}
@@ -84,12 +111,12 @@ func (a *API) admitLogin(c *call) (*logins, error) {
 }
 
 // beginLogin returns the address of the provider's login page.
-func (a *API) beginLogin(c *call) error {
-	l, err := a.admitLogin(c)
+func beginLogin(c *call) error {
+	l, err := admitLogin(c)
 	if err != nil {
 		return err
 	}
-	if err := a.sameSite(c.r); err != nil {
+	if err := c.api.Gate.sameSite(c.r); err != nil {
 		return err
 	}
 	pending := pendingLogin{Flow: login.NewFlow()}
@@ -104,7 +131,7 @@ func (a *API) beginLogin(c *call) error {
 	}
 	next, err := l.provider.Begin(c.r.Context(), pending.Flow)
 	if err != nil {
-		a.log.Warn("a login could not begin", "error", err)
+		c.api.log.Warn("a login could not begin", "error", err)
 		return orrery.Errorf(orrery.Unavailable, "%v", err)
 	}
 	l.putCookie(c, flowCookie(pending.Flow.State()), pending, flowLasts)
@@ -118,26 +145,26 @@ type callbackParams struct {
 }
 
 // finishLogin receives the browser from the provider, and sends it on.
-func (a *API) finishLogin(c *call, q callbackParams) error {
-	l, err := a.admitLogin(c)
+func finishLogin(c *call, q callbackParams) error {
+	l, err := admitLogin(c)
 	if err != nil {
 		return err
 	}
 	var pending pendingLogin
 	l.takeCookie(c, flowCookie(q.State), &pending)
 	next := l.page(pending.Return)
-	switch half, err := a.admitPerson(c, l, pending); {
+	switch half, err := admitPerson(c, l, pending); {
 	case err != nil:
 		c.errorText = err.Error()
 		l.putCookie(c, refusalCookie, text.Shorten(c.errorText, maxRefusal), time.Minute)
 	case pending.Challenge == "":
-		c.setCookie(a.sessions.cookie(c.r, c.who, markOf(l.url)))
+		c.setCookie(c.api.Gate.sessions.cookie(c.r, c.who, markOf(l.url)))
 	case pending.Port != 0:
 		next = fmt.Sprintf("http://127.0.0.1:%d/?code=%s", pending.Port, half)
 	default:
 		next = l.page("#/login?code=" + half)
 	}
-	a.logSession(c, "log_in")
+	c.logSession("log_in")
 	c.w.Header().Set("Location", next)
 	c.w.WriteHeader(http.StatusSeeOther)
 	return nil
@@ -145,25 +172,25 @@ func (a *API) finishLogin(c *call, q callbackParams) error {
 
 // admitPerson stores a login for the person that the provider confirms, and makes it the caller. It returns the member's half
 // of the token. A browser has no other half, and needs none: its cookie names the hash.
-func (a *API) admitPerson(c *call, l *logins, pending pendingLogin) (half string, err error) {
-	c.who.way = store.WayLogin
+func admitPerson(c *call, l *logins, pending pendingLogin) (half string, err error) {
+	c.who.Way = store.WayLogin
 	person, err := l.provider.Finish(c.r.Context(), pending.Flow, c.query)
 	if err != nil {
 		return "", err
 	}
-	c.who.name = person.Name
+	c.who.Name = person.Name
 	groups := person.Groups
 	if person.Address != "" {
 		groups = append(groups, person.Address)
 	}
-	if who, err := a.vouchedFor(c, person.Name, groups); err != nil {
+	if who, err := c.api.Gate.vouchedFor(c.r.Context(), person.Name, groups); err != nil {
 		return "", err
-	} else if len(who.rights) == 0 { // strangers would only fill the table of tokens
+	} else if len(who.Rights) == 0 { // strangers would only fill the table of tokens
 		return "", noRole(person)
 	}
 	half, until := login.NewHalf(), time.Now().Add(l.lasts)
 	hash := login.HashOfHalves(pending.Challenge, half)
-	if err := a.createLogin(c, hash, person.Name, groups, until); err != nil {
+	if err := c.client().CreateLogin(hash[:], person.Name, groups, until); err != nil {
 		return "", err
 	}
 	c.who.token, c.who.until = hash, until
@@ -212,11 +239,4 @@ func (l *logins) takeCookie(c *call, name string, into any) {
 		_ = json.Unmarshal(encoded, into) // a damaged cookie is like none
 		l.putCookie(c, name, nil, -time.Second)
 	}
-}
-
-// loginOperations are the routes of this file. They are for people who have no token yet.
-var loginOperations = []operation{
-	{method: "GET", path: "/v1/login", id: "provider", summary: "the identity provider at which people log in, if there is one", response: typeOf[api.Provider](), handler: plain((*API).showProvider), standalone: true},
-	{method: "POST", path: "/v1/login", id: "beginLogin", summary: "begin a login at the identity provider; for the web interface", body: bodyLoginStart, response: typeOf[api.LoginStarted](), handler: plain((*API).beginLogin)},
-	{method: "GET", path: "/v1/callback", id: "finishLogin", summary: "where the identity provider returns the browser", status: http.StatusSeeOther, media: "text/html", handler: withParams((*API).finishLogin)},
 }

@@ -13,9 +13,10 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	sso "github.com/orrery-scheduler/orrery/cmd/internal/login"
-	"github.com/orrery-scheduler/orrery/cmd/internal/login/logintest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	sso "github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login/logintest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
 // external is the address of a load balancer in front of both members. Nothing connects to it.
@@ -32,7 +33,7 @@ func newOffice(t *testing.T) *office {
 	w := newWorld(t, func(o *httpapi.Options) {
 		o.Key = []byte("shared by the members")
 		for _, role := range []string{"admin", "proxy"} {
-			token, _ := httpapi.ParseToken(httpapi.TokenLine(role, role, "of the "+role))
+			token, _ := auth.ParseToken(auth.TokenLine(role, role, "of the "+role))
 			o.Tokens = append(o.Tokens, token)
 		}
 	})
@@ -40,7 +41,7 @@ func newOffice(t *testing.T) *office {
 	o.jar, _ = cookiejar.New(nil)
 	cfg := sso.Config{Issuer: o.provider.Issuer(), ClientID: o.provider.ClientID, ClientSecret: o.provider.ClientSecret, Callback: external + "/v1/callback", GroupsClaim: "groups"}
 	for _, m := range []*member{w.a, w.b} {
-		m.api.SetProvider(sso.New(cfg, network.System()), external+"/", time.Hour)
+		m.api.Gate.SetProvider(sso.New(cfg, network.System()), external+"/", time.Hour)
 	}
 	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["any"], "write": ["shop-devs"], "read": ["Guest@example.com"]}`, "Authorization: Bearer of the admin").want(200, "")
 	return o

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
 )
 
 func TestMain(m *testing.M) {

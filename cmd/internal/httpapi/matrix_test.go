@@ -16,7 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -138,7 +139,7 @@ func (w *teams) token(name, scope, role string) api.Token {
 // login returns the token of a new login.
 func (w *teams) login(person string, lasts time.Duration, groups ...string) string {
 	w.t.Helper()
-	token := httpapi.NewToken()
+	token := auth.NewToken()
 	if err := w.a.api.CreateLogin(token, person, groups, time.Now().Add(lasts)); err != nil {
 		w.t.Fatal(err)
 	}
@@ -209,6 +210,18 @@ func sending(method, path, body string) func(*teams, room) string {
 	}
 }
 
+// awaiting returns an execution that waits for another job.
+func awaiting(w *teams, r room) string {
+	w.apply(r.fill(`{name: "%-awaits", scope: "$scope", schedule: "0 6 * * *", command: "say %", wait_for: [{job: "%-waits"}]}`))
+	sending("DELETE", "/v1/jobs/%-awaits/backfill", "")(w, r)
+	var started []api.BackfillJob
+	body := r.fill(`{"jobs":["%-awaits","%-waits"],"from":"2020-01-01","to":"2020-01-01"}`)
+	if err := json.Unmarshal(w.try(w.a, secret+"admin", "POST", "/v1/backfills", body).Body.Bytes(), &started); err != nil {
+		panic(err)
+	}
+	return started[0].ID
+}
+
 const (
 	spareJob    = `{"name":"%-spare","scope":"$scope","schedule":"0 3 * * *","command":"say %"}`
 	changedJob  = `{"name":"%-spare","scope":"$scope","schedule":"0 3 * * *","command":"say changed"}`
@@ -274,13 +287,14 @@ var cells = map[string]cell{
 	"getJob": {}, "chainOfJob": {}, "runsOfChain": {}, "nextOfJob": {}, "whyDue": {}, "listExecutionsOfJob": {}, "versionsOfJob": {}, "definitionOfJob": {},
 	"outlookOfJob": {path: "/v1/jobs/%-held/outlook"},
 
-	"getExecution":    {path: "/v1/jobs/%-fails/executions/$id", prepare: failed},
-	"output":          {path: "/v1/jobs/%-fails/executions/$id/output", prepare: failed},
-	"getParts":        {path: "/v1/executions/$id", prepare: failed},
-	"why":             {path: "/v1/executions/$id/why", prepare: sending("POST", "/v1/jobs/%-waits", "")},
-	"cancelExecution": {path: "/v1/jobs/%-waits/executions/$id/cancel", prepare: sending("POST", "/v1/jobs/%-waits", "")},
-	"retryExecution":  {path: "/v1/executions/$id/retry", prepare: justFails},
-	"markDone":        {path: "/v1/executions/$id/done", prepare: justFails},
+	"getExecution":     {path: "/v1/jobs/%-fails/executions/$id", prepare: failed},
+	"output":           {path: "/v1/jobs/%-fails/executions/$id/output", prepare: failed},
+	"getParts":         {path: "/v1/executions/$id", prepare: failed},
+	"why":              {path: "/v1/executions/$id/why", prepare: sending("POST", "/v1/jobs/%-waits", "")},
+	"cancelExecution":  {path: "/v1/jobs/%-waits/executions/$id/cancel", prepare: sending("POST", "/v1/jobs/%-waits", "")},
+	"releaseExecution": {path: "/v1/executions/$id/release", prepare: awaiting},
+	"retryExecution":   {path: "/v1/executions/$id/retry", prepare: justFails},
+	"markDone":         {path: "/v1/executions/$id/done", prepare: justFails},
 
 	"startBackfill":  {body: aBackfill},
 	"backfillOfJob":  {path: "/v1/jobs/%-waits/backfill"},

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"reflect"
 	"regexp"
@@ -52,7 +51,7 @@ func document(version string) *huma.OpenAPI {
 		}
 		doc.AddOperation(o)
 	}
-	for _, event := range []reflect.Type{typeOf[BeginEvent](), typeOf[LostEvent](), typeOf[api.Event](), typeOf[api.Digest](), typeOf[OutputEvent](), typeOf[EndEvent](), typeOf[api.TestRunStart](), typeOf[api.TestRunEnd]()} {
+	for _, event := range []reflect.Type{typeOf[api.BeginEvent](), typeOf[api.LostEvent](), typeOf[api.Event](), typeOf[api.Digest](), typeOf[api.OutputEvent](), typeOf[api.EndEvent](), typeOf[api.TestRunStart](), typeOf[api.TestRunEnd]()} {
 		schemas.Schema(event, true, "") // event types, which no response refers to
 	}
 	return doc
@@ -127,7 +126,8 @@ var tags = map[string][]string{
 	"cluster": {"members", "raft", "snapshot", "status", "overview", "audit", "events", "leader", "isleader", "leave", "join"},
 }
 
-func textSchema() *huma.Schema   { return &huma.Schema{Type: huma.TypeString} }
+func textSchema() *huma.Schema { return &huma.Schema{Type: huma.TypeString} }
+
 func binarySchema() *huma.Schema { return &huma.Schema{Type: huma.TypeString, Format: "binary"} }
 
 func responseOf(op operation, schemas huma.Registry) *huma.Response {
@@ -223,13 +223,4 @@ func operationParams(op operation) (all []*huma.Param) {
 		all = append(all, describeParams(common)...)
 	}
 	return all
-}
-
-func (a *API) openapi(c *call) error {
-	text, err := a.document()
-	if err != nil {
-		return fmt.Errorf("describe the API: %w", err)
-	}
-	c.w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	return c.send(http.StatusOK, text)
 }

@@ -158,7 +158,7 @@ const typesPath = "../web/api.d.ts"
 func TestWebTypesMatchTheAPI(t *testing.T) {
 	w := typeWriter{written: map[reflect.Type]bool{}}
 	streamed := []reflect.Type{
-		reflect.TypeFor[httpapi.BeginEvent](), reflect.TypeFor[api.Event](), reflect.TypeFor[api.Digest](), reflect.TypeFor[httpapi.OutputEvent](), reflect.TypeFor[httpapi.EndEvent](), reflect.TypeFor[api.JobNow](), reflect.TypeFor[api.RehearsalProgress](),
+		reflect.TypeFor[api.BeginEvent](), reflect.TypeFor[api.Event](), reflect.TypeFor[api.Digest](), reflect.TypeFor[api.OutputEvent](), reflect.TypeFor[api.EndEvent](), reflect.TypeFor[api.JobNow](), reflect.TypeFor[api.RehearsalProgress](),
 		reflect.TypeFor[api.TestRunStart](), reflect.TypeFor[api.TestRunEnd](),
 	}
 	for _, answer := range append(append(httpapi.ResponseTypes(), reflect.TypeFor[api.Problem]()), streamed...) {
@@ -263,7 +263,7 @@ func TestWebInterface(t *testing.T) {
 
 // The web interface of a member outside a cluster shows what is wrong.
 func TestWebInterfaceOutsideACluster(t *testing.T) {
-	w := newWorld(t, withPages, func(o *httpapi.Options) { o.Out = errors.New("turned away") })
+	w := newWorld(t, withPages, func(o *httpapi.Options) { o.NoCluster = errors.New("turned away") })
 	w.a.ask("GET", "/ui/", "").want(200, "<title>")
 	w.a.ask("GET", "/v1/jobs", "").want(500, "turned away")
 	w.a.api.SetPages(false)

@@ -1,15 +1,12 @@
 package httpapi
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -18,25 +15,20 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
-	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// peerTimeout is how long to wait for another member's output or status, for which there is a local fallback.
-const peerTimeout = 2 * time.Second
-
-// outputOf returns the end of an output, read from the member that ran the execution.
-func (a *API) outputOf(c *call, x *api.Execution, n int) (text string, ok bool) {
-	if x.NodeName == a.self {
-		tail, err := a.backend.Spool().Tail(attemptOf(x), spool.Any, n)
-		return string(tail), err == nil
-	}
-	ctx, cancel := context.WithTimeout(c.r.Context(), peerTimeout)
-	defer cancel()
-	path := fmt.Sprintf("/v1/jobs/%s/executions/%s/output?tail=%d&attempt=%d", url.PathEscape(x.JobName), url.PathEscape(x.ID), n, x.Attempt)
-	text, err := a.fetch(ctx, c, x.NodeName, path, n)
-	return text, err == nil
-}
+var outputRoutes = []operation{{
+	method: "GET",
+	path:   "/v1/jobs/{job}/executions/{id}/output",
+	id:     "output",
+	summary: "output of an attempt so far, or a range of it. With follow, server-sent events; the last has the id end. " +
+		"The header " + headerFollow + " has the value of after that continues this response",
+	needs:   readScope,
+	media:   plainText,
+	handler: withParams(showOutput),
+}}
 
 type outputParams struct {
 	Follow      bool       `query:"follow" doc:"stream the output until the attempt ends"`
@@ -59,35 +51,35 @@ func (q outputParams) stream() spool.Stream {
 	return spool.Any
 }
 
-// output returns the output of an attempt, or a range of it, from the member that ran it; with follow, as
+// showOutput returns the output of an attempt, or a range of it, from the member that ran it; with follow, as
 // server-sent events until the attempt ends. If that member is unreachable or no longer has the output, the
 // response is the end kept in the state, with a warning. If that is gone too, the status is 404.
-func (a *API) output(c *call, q outputParams) error {
-	record, slot, err := c.executionOfPath()
+func showOutput(c *call, q outputParams) error {
+	record, slot, err := runs.Find(c.client(), c.r.PathValue("job"), c.r.PathValue("id"))
 	if err != nil {
 		return err
 	}
 	if q.Follow {
-		return a.followOutput(c, q, record, slot)
+		return followOutput(c, q, record, slot)
 	}
 	attempt, id, err := q.attempt(record, slot)
 	if err != nil {
 		return err
 	}
 	if attempt == nil {
-		return c.content(q, memoryOutput{bytes.NewReader(nil)}) // it was skipped or is waiting
+		return serveOutput(c, q, memoryOutput{bytes.NewReader(nil)}) // it was skipped or is waiting
 	}
 	if record.GetElsewhere() {
-		return c.fromRecord(q, attempt, errRemoved)
+		return serveStored(c, q, attempt, errRemoved)
 	}
-	if member := attempt.GetMember(); member != a.self {
-		err := a.forward(c, member, "the output is on "+member)
+	if member := attempt.GetMember(); member != c.api.self {
+		err := forward(c, member, "the output is on "+member)
 		if orrery.CodeOf(err) == orrery.Unavailable {
-			return c.fromRecord(q, attempt, a.explainUnavailable(member, err))
+			return serveStored(c, q, attempt, explainUnavailable(c.api.backend.Members(), member, err))
 		}
 		return err
 	}
-	return a.localOutput(c, q, id, attempt)
+	return localOutput(c, q, id, attempt)
 }
 
 // attempt returns the requested attempt, by default the latest, or nil if there is none.
@@ -121,8 +113,8 @@ func recordOf(record *orrerypb.ExecutionRecord, id orrery.AttemptID) *orrerypb.A
 }
 
 // explainUnavailable explains why a member cannot provide an output.
-func (a *API) explainUnavailable(member string, err error) error {
-	for _, m := range a.backend.Members() {
+func explainUnavailable(members []api.Member, member string, err error) error {
+	for _, m := range members {
 		if m.Name == member && m.Status != api.MemberLeft {
 			return err
 		}
@@ -131,18 +123,18 @@ func (a *API) explainUnavailable(member string, err error) error {
 }
 
 // localOutput serves the output so far, or a range of it, from this member's spool.
-func (a *API) localOutput(c *call, q outputParams, id orrery.AttemptID, attempt *orrerypb.AttemptRecord) (err error) {
+func localOutput(c *call, q outputParams, id orrery.AttemptID, attempt *orrerypb.AttemptRecord) (err error) {
 	stream, tail := q.stream(), q.Tail
 	var text *spool.Text
 	var end []byte
 	if tail > 0 {
-		end, err = a.backend.Spool().Tail(id, stream, tail)
+		end, err = c.api.backend.Spool().Tail(id, stream, tail)
 	} else {
-		text, err = a.backend.Spool().Text(id, stream)
+		text, err = c.api.backend.Spool().Text(id, stream)
 	}
 	switch {
 	case orrery.CodeOf(err) == orrery.NotFound:
-		return c.fromRecord(q, attempt, errRemoved)
+		return serveStored(c, q, attempt, errRemoved)
 	case err != nil:
 		return err
 	case tail > 0:
@@ -150,15 +142,15 @@ func (a *API) localOutput(c *call, q outputParams, id orrery.AttemptID, attempt 
 		return c.send(http.StatusOK, end)
 	}
 	defer text.Close()
-	return c.content(q, text)
+	return serveOutput(c, q, text)
 }
 
 // errRemoved says that the output of an ended attempt has been deleted.
 var errRemoved = orrery.Errorf(orrery.NotFound, "the full output is no longer kept")
 
-// fromRecord responds with the output kept in the state: all of a short output, or the end of a long one. If there
+// serveStored responds with the output kept in the state: all of a short output, or the end of a long one. If there
 // is none, it returns why.
-func (c *call) fromRecord(q outputParams, attempt *orrerypb.AttemptRecord, why error) error {
+func serveStored(c *call, q outputParams, attempt *orrerypb.AttemptRecord, why error) error {
 	text, missing := storedOutput(attempt, why)
 	if missing != nil && len(text) == 0 {
 		return missing
@@ -169,7 +161,7 @@ func (c *call) fromRecord(q outputParams, attempt *orrerypb.AttemptRecord, why e
 	if missing != nil {
 		c.warn(missing.Error() + "; this is only its end, as stored by the cluster")
 	}
-	return c.content(q, memoryOutput{bytes.NewReader(text)})
+	return serveOutput(c, q, memoryOutput{bytes.NewReader(text)})
 }
 
 // storedOutput returns the output kept in the state. attempt is nil if its record is gone. missing explains why the output
@@ -224,8 +216,8 @@ func (memoryOutput) Position(at int64) (offset, skip int64) { return 0, at }
 
 func (memoryOutput) Of() (stream spool.Stream, at time.Time) { return spool.Stdout, at }
 
-// content responds with an output or the requested range of it.
-func (c *call) content(q outputParams, t outputSnapshot) error {
+// serveOutput responds with an output or the requested range of it.
+func serveOutput(c *call, q outputParams, t outputSnapshot) error {
 	w := followable{slowWriter{c.w, c}, t}
 	if q.Records {
 		c.w.Header().Set("Content-Type", recordLines)
@@ -264,7 +256,7 @@ func (w *followable) servedRange(status int) (from, to int64) {
 // recordLines is the media type of outputs with separate records.
 const recordLines = "application/x-ndjson"
 
-// recordWriter converts output to records as it is written, one [OutputEvent] per line.
+// recordWriter converts output to records as it is written, one [api.OutputEvent] per line.
 type recordWriter struct{ followable }
 
 func (w *recordWriter) WriteHeader(status int) {
@@ -305,213 +297,10 @@ func (w *recordWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// OutputEvent is the data of an output event: one piece of output.
-type OutputEvent struct {
-	Stream string    `json:"stream" enum:"stdout,stderr"`
-	At     time.Time `json:"at"`
-	Data   string    `json:"data" doc:"invalid UTF-8 is replaced"`
-	Raw    []byte    `json:"raw,omitempty" doc:"the original bytes in base64, if data contains replacements"`
-}
-
-// Bytes returns the exact output.
-func (e OutputEvent) Bytes() []byte {
-	if e.Raw != nil {
-		return e.Raw
-	}
-	return []byte(e.Data)
-}
-
-func outputEvent(stream spool.Stream, at time.Time, text []byte) OutputEvent {
-	e := OutputEvent{Stream: stream.String(), At: at, Data: string(text)}
+func outputEvent(stream spool.Stream, at time.Time, text []byte) api.OutputEvent {
+	e := api.OutputEvent{Stream: stream.String(), At: at, Data: string(text)}
 	if !utf8.Valid(text) {
 		e.Raw = text
 	}
 	return e
-}
-
-// EndEvent is the data of the last event of a followed output.
-type EndEvent struct {
-	Truncated bool           `json:"truncated" doc:"part of the output was not kept"`
-	Missing   string         `json:"missing,omitempty" doc:"why only the end of the output, or nothing, is available"`
-	Execution *api.Execution `json:"execution,omitempty" doc:"the execution at that time; another attempt may follow"`
-}
-
-// followOutput streams the output of an attempt as server-sent events until it ends. If the execution is
-// waiting, it waits for an attempt.
-func (a *API) followOutput(c *call, q outputParams, record *orrerypb.ExecutionRecord, slot int) (err error) {
-	var from position
-	switch last := cmp.Or(q.LastEventID, q.After); last { // browsers send the header when they reconnect
-	case "":
-	case endID:
-		c.w.WriteHeader(http.StatusNoContent)
-		return nil
-	default:
-		if from, err = parsePosition(last); err != nil {
-			return err
-		}
-	}
-	events := c.events()
-	defer events.startHeartbeats()()
-	if !assigned(record, slot) {
-		_ = events.begin()
-		if record, err = a.awaitAssignment(c.r.Context(), record, slot); err != nil {
-			return events.close(err)
-		}
-	}
-	attempt, id, err := q.attempt(record, slot)
-	switch member := attempt.GetMember(); {
-	case err != nil:
-	case attempt == nil:
-		events.end(record, slot, EndEvent{})
-	case record.GetElsewhere():
-		events.endFromRecord(record, id, from, errRemoved)
-	case member == a.self:
-		err = a.follow(c.r.Context(), events, id, q.stream(), from)
-	default:
-		if err = a.relay(c, events, member); orrery.CodeOf(err) == orrery.Unavailable && attempt.GetEndedNs() > 0 {
-			events.endFromRecord(record, id, from, a.explainUnavailable(member, err))
-			err = nil
-		}
-	}
-	return events.close(err)
-}
-
-// assigned reports whether a part of an execution has an attempt or will never have one. The output of a run
-// elsewhere is only followed once it is complete.
-func assigned(record *orrerypb.ExecutionRecord, slot int) bool {
-	slots := record.GetSlots()
-	return slot < len(slots) && len(slots[slot].GetAttempts()) > 0 && !record.GetElsewhere() || orrery.State(record.GetState()) == orrery.StateClosed
-}
-
-// awaitAssignment waits until a waiting execution gets an attempt.
-func (a *API) awaitAssignment(ctx context.Context, record *orrerypb.ExecutionRecord, slot int) (*orrerypb.ExecutionRecord, error) {
-	for !assigned(record, slot) {
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
-			return nil, errClientGone
-		}
-		again, err := a.readExecution(ctx, record.GetId())
-		if err != nil {
-			return nil, err
-		}
-		record = again
-	}
-	return record, nil
-}
-
-// relay forwards the events of the member that runs the attempt.
-func (a *API) relay(c *call, events *eventStream, member string) error {
-	response, err := a.getFrom(c.r.Context(), c, member, c.r.URL.RequestURI())
-	if err != nil {
-		return orrery.Errorf(orrery.Unavailable, "the output is on %s, which cannot be reached: %v", member, err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return orrery.Errorf(orrery.Unavailable, "the output is on %s, which answered %s", member, response.Status)
-	}
-	var event strings.Builder // buffers a whole event, since heartbeats may come in between
-	for lines := bufio.NewReader(response.Body); ; {
-		line, err := lines.ReadString('\n')
-		if err != nil {
-			return nil // unless it has seen the end, the client reconnects and continues
-		}
-		event.WriteString(line)
-		if line == "\n" {
-			if events.write(event.String()) != nil {
-				return nil
-			}
-			event.Reset()
-		}
-	}
-}
-
-// follow streams output of this member.
-func (a *API) follow(ctx context.Context, events *eventStream, id orrery.AttemptID, stream spool.Stream, from position) error {
-	_ = events.begin()
-	skip := from.skip
-	var rest [3][]byte // incomplete characters, by stream
-	each := func(r spool.Record) error {
-		known := min(skip, int64(len(r.Data)))
-		if skip -= known; known > 0 && known == int64(len(r.Data)) {
-			return nil
-		}
-		text := append(rest[r.Stream], r.Data[known:]...)
-		n := wholeRunes(text)
-		rest[r.Stream] = append([]byte(nil), text[n:]...)
-		if n == 0 {
-			return nil
-		}
-		next := position{offset: r.Next}
-		if len(text) > n { // a reconnecting client continues with the rest
-			next = position{r.Begin, int64(max(0, len(r.Data)-len(text)+n))}
-		}
-		return events.send("output", next.String(), outputEvent(r.Stream, r.At, text[:n]))
-	}
-	for offset := from.offset; ; {
-		end, err := a.backend.Spool().Follow(ctx, id, stream, offset, each)
-		missing := orrery.CodeOf(err) == orrery.NotFound
-		if err != nil && !missing {
-			return err
-		}
-		offset = end.Next
-		record, err := a.readExecution(ctx, uint64(id.Execution))
-		if orrery.CodeOf(err) == orrery.NotFound && !missing { // it has ended, and the job keeps no history
-			return events.send("end", endID, EndEvent{Truncated: end.Truncated})
-		}
-		if err != nil {
-			return err
-		}
-		if attempt := recordOf(record, id); attempt == nil || attempt.GetEndedNs() > 0 {
-			if missing {
-				events.endFromRecord(record, id, from, errRemoved)
-				return nil
-			}
-			for stream, text := range rest { // incomplete characters at the end
-				if len(text) > 0 {
-					_ = events.send("output", "", outputEvent(spool.Stream(stream), wire.Time(attempt.GetEndedNs()), text))
-				}
-			}
-			events.end(record, id.Slot, EndEvent{Truncated: end.Truncated})
-			return nil
-		}
-		select { // not started, or the cluster does not know yet that it has ended
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			return nil
-		}
-	}
-}
-
-// endFromRecord ends a stream with the output stored in the state, if the member cannot provide it. Clients
-// that have already received a part get no more output.
-func (s *eventStream) endFromRecord(record *orrerypb.ExecutionRecord, id orrery.AttemptID, seen position, why error) {
-	attempt := recordOf(record, id)
-	text, missing := storedOutput(attempt, why)
-	if seen.offset == 0 && seen.skip < int64(len(text)) {
-		_ = s.send("output", position{skip: int64(len(text))}.String(), outputEvent(spool.Stdout, wire.Time(attempt.GetEndedNs()), text[seen.skip:]))
-	}
-	end := EndEvent{Truncated: missing != nil && len(text) > 0}
-	if missing != nil {
-		end.Missing = missing.Error()
-	}
-	s.end(record, id.Slot, end)
-}
-
-// end sends the last event.
-func (s *eventStream) end(record *orrerypb.ExecutionRecord, slot int, e EndEvent) {
-	if all := api.FromExecution(record); slot < len(all) {
-		e.Execution = &all[slot]
-	}
-	_ = s.send("end", endID, e)
-}
-
-// wholeRunes returns the length of text without an incomplete character at its end.
-func wholeRunes(text []byte) int {
-	for n := max(0, len(text)-utf8.UTFMax+1); n < len(text); n++ {
-		if utf8.RuneStart(text[n]) && !utf8.FullRune(text[n:]) {
-			return n
-		}
-	}
-	return len(text)
 }

@@ -17,8 +17,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
-	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 )
 
 // Each parameter is declared once, as a struct field. Its type and tags define how it is parsed, checked and
@@ -69,8 +70,8 @@ type listParams struct {
 }
 
 func (q listParams) validate() error {
-	if p := q.page(); p.end < p.start {
-		return orrery.Invalidf("_end %d: expected at least _start, %d", p.end, p.start)
+	if p := q.page(); p.End < p.Start {
+		return orrery.Invalidf("_end %d: expected at least _start, %d", p.End, p.Start)
 	}
 	if !slices.Contains([]string{"", "ASC", "DESC"}, strings.ToUpper(q.Order)) {
 		return orrery.Invalidf("_order %q: expected ASC or DESC", q.Order)
@@ -78,8 +79,8 @@ func (q listParams) validate() error {
 	return nil
 }
 
-func (q listParams) page() pageRange {
-	return pageRange{start: valueOr(q.Start, 0), end: valueOr(q.End, math.MaxInt)}
+func (q listParams) page() gateway.Range {
+	return gateway.Range{Start: valueOr(q.Start, 0), End: valueOr(q.End, math.MaxInt)}
 }
 
 func (q listParams) descending(defaultOrder string) bool {
@@ -99,8 +100,8 @@ type createdParams struct {
 	To   api.Time `query:"to" doc:"only those created before this time"`
 }
 
-func (q createdParams) nanos() (from, to int64) {
-	return wire.Nanos(q.From.Time), wire.Nanos(q.To.Time)
+type dryRunParams struct {
+	DryRun bool `query:"dry_run" doc:"only show what would change"`
 }
 
 // commaList is a parameter with several values, separated by commas or spaces.
@@ -127,20 +128,20 @@ func isSet(values []string) bool { return len(values) > 0 && values[0] != "false
 
 // handler serves an operation.
 type handler struct {
-	run    func(*API, *call) error
+	run    func(*call) error
 	params reflect.Type // the operation's own parameters; nil: none
 }
 
-func plain(run func(*API, *call) error) handler { return handler{run: run} }
+func plain(run func(*call) error) handler { return handler{run: run} }
 
 // withParams returns a handler that parses the parameters declared by P and passes them to run.
-func withParams[P any](run func(*API, *call, P) error) handler {
-	return handler{params: reflect.TypeFor[P](), run: func(a *API, c *call) error {
+func withParams[P any](run func(*call, P) error) handler {
+	return handler{params: reflect.TypeFor[P](), run: func(c *call) error {
 		var params P
 		if err := parseParams(&params, c.query, c.r.Header); err != nil {
 			return err
 		}
-		return run(a, c, params)
+		return run(c, params)
 	}}
 }
 
@@ -242,7 +243,7 @@ func (p param) parse(field reflect.Value, values []string) (err error) {
 }
 
 // docVariables expands the lists in descriptions that other packages define.
-var docVariables = strings.NewReplacer("$causes", strings.Join(causes, ", "), "$faults", rehearse.FaultNames(), "$moveKey", rehearse.MoveKey)
+var docVariables = strings.NewReplacer("$causes", strings.Join(runs.Causes, ", "), "$faults", rehearse.FaultNames(), "$moveKey", rehearse.MoveKey)
 
 // describeParams returns the OpenAPI description of the parameters that a struct declares.
 func describeParams(t reflect.Type) (all []*huma.Param) {

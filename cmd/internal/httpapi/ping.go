@@ -6,11 +6,10 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"time"
 	"unicode/utf8"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -28,14 +27,14 @@ const (
 	maxPingBody = 16 << 20
 )
 
-// pingOperations returns the routes for pings. They authenticate their callers themselves.
-func pingOperations() (all []operation) {
+// pingRoutes returns the routes for pings. They authenticate their callers themselves.
+func pingRoutes() (all []operation) {
 	for _, route := range []struct{ path, id, summary string }{
 		{"{key}", "pingUUID", "report a successful run of the job elsewhere that has the key as its uuid"},
 		{"{key}/{job}", "ping", "report a successful run of a job elsewhere, with a token of the role ping as the key; or, after a uuid, a signal"},
 		{"{key}/{job}/{signal}", "pingSignal", "report on a run of a job elsewhere: the signal is start, fail, log or an exit code"},
 	} {
-		get := operation{method: "GET", path: pingPrefix + route.path, id: route.id, summary: route.summary, media: plainText, handler: withParams((*API).ping)}
+		get := operation{method: "GET", path: pingPrefix + route.path, id: route.id, summary: route.summary, media: plainText, handler: withParams(ping)}
 		post := get
 		post.method, post.id, post.body = "POST", route.id+"WithOutput", bodyOutput
 		all = append(all, get, post)
@@ -48,15 +47,15 @@ type pingParams struct {
 }
 
 // ping records a ping, and logs it only if it is refused: the others are in the job's history.
-func (a *API) ping(c *call, q pingParams) error {
+func ping(c *call, q pingParams) error {
 	key, job, signal := c.r.PathValue("key"), c.r.PathValue("job"), c.r.PathValue("signal")
 	c.r.URL.Path, c.r.URL.RawPath = pingPrefix+orrery.Redacted, ""
-	p := &orrerypb.PingRequest{Name: job, RunId: q.RunID, From: hostOf(c.r.RemoteAddr)}
+	p := &orrerypb.PingRequest{Name: job, RunId: q.RunID, From: auth.HostOf(c.r.RemoteAddr)}
 	if orrery.IsUUID(key) && signal == "" && setSignal(p, job) == nil {
 		p.Name, p.UuidHash, signal = "", orrery.HashUUID(key), job
 	}
-	if err := a.sendPing(c, p, key, signal); err != nil {
-		a.logAudit(c, "after", slog.String("error", err.Error()))
+	if err := sendPing(c, p, key, signal); err != nil {
+		c.logAudit("after", slog.String("error", err.Error()))
 		return err
 	}
 	h := c.w.Header()
@@ -66,50 +65,50 @@ func (a *API) ping(c *call, q pingParams) error {
 	return c.send(http.StatusOK, []byte("OK"))
 }
 
-func (a *API) sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (err error) {
+func sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (err error) {
 	if err := setSignal(p, signal); err != nil {
 		return err
 	}
 	if len(p.RunId) > maxRunID || !utf8.ValidString(p.RunId) {
 		return orrery.Invalidf("rid: expected a text of at most %d bytes, such as a UUID", maxRunID)
 	}
-	if err := a.identifyPinger(c, p, key); err != nil {
+	if err := identifyPinger(c, p, key); err != nil {
 		return err
 	}
 	if p.Output, p.Truncated, err = readTail(io.LimitReader(c.r.Body, maxPingBody)); err != nil {
 		return statusError(http.StatusBadRequest, "the body could not be read: %v", err)
 	}
-	if !a.requests.tryAcquire() {
+	if !c.api.requests.TryAcquire(1) {
 		return c.overloaded("too many requests are in progress: retry soon")
 	}
-	defer a.requests.release()
-	_, err = a.askWrite(c.r.Context(), &orrerypb.Request{Author: c.author(), Body: &orrerypb.Request_Ping{Ping: p}})
+	defer c.api.requests.Release(1)
+	err = c.client().Ping(p)
 	if code := orrery.CodeOf(err); code == orrery.Unavailable || code == orrery.Unknown {
 		return orrery.Errorf(code, "the ping is not confirmed: send it again") // the reason would name members
 	}
 	if p.UuidHash != "" {
-		a.guesses.record(c.r, hashToken(p.UuidHash), err == nil)
+		c.api.Gate.guesses.record(c.r, auth.HashToken(p.UuidHash), err == nil)
 	}
 	return err
 }
 
 // identifyPinger checks the key of a ping. Only the leader can check a UUID, but guesses are slowed down here.
-func (a *API) identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
+func identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
 	switch {
 	case p.UuidHash != "":
-		c.become(caller{way: store.WayKey, rights: everywhere(orrery.RolePing)})
-		return a.guesses.wait(c, hashToken(p.UuidHash))
+		c.who = withRole("", store.WayKey, orrery.RolePing)
+		return c.api.Gate.guesses.wait(c, auth.HashToken(p.UuidHash))
 	case p.Name == "":
 		return orrery.Errorf(orrery.NotFound, "expected /ping/KEY/JOB or /ping/UUID")
-	case a.isOpen() && c.r.Header.Get("Sec-Fetch-Site") == "cross-site": // even a GET has effects
+	case c.api.Gate.isOpen() && c.r.Header.Get("Sec-Fetch-Site") == "cross-site": // even a GET has effects
 		return statusError(http.StatusForbidden, "pages of other sites cannot ping a cluster without tokens")
-	case a.isOpen():
-		c.become(anonymous)
-		return a.sameSite(c.r)
+	case c.api.Gate.isOpen():
+		c.who = anonymous
+		return c.api.Gate.sameSite(c.r)
 	}
-	who, err := a.findToken(c, key)
-	if c.become(who); err == nil && len(who.rights.Where(orrery.RoleRead)) > 0 {
-		return statusError(http.StatusForbidden, "token %q is not for pings: addresses end up in logs, so the key must have the role ping and no other", who.name)
+	who, err := c.api.Gate.findToken(c, key)
+	if c.who = who; err == nil && len(who.Rights.Where(orrery.RoleRead)) > 0 {
+		return statusError(http.StatusForbidden, "token %q is not for pings: addresses end up in logs, so the key must have the role ping and no other", who.Name)
 	}
 	return err
 }
@@ -145,17 +144,4 @@ func readTail(body io.Reader) (tail []byte, truncated bool, err error) {
 		err = nil
 	}
 	return tail, truncated, err
-}
-
-// addBothSides reports jobs that were moved to the cluster and still get pings.
-func (a *API) addBothSides(c *call, s *api.Status) error {
-	response, err := c.ask(&orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: time.Now().UnixNano()}}})
-	if orrery.CodeOf(err) == orrery.Invalid { // a server of an older release, which takes no pings
-		return nil
-	}
-	jobs := response.GetCount().GetBothSides()
-	for _, job := range jobs[:min(len(jobs), maxStatusItems)] {
-		s.ProblemOf(api.KindJob, "job %s runs on both sides: members run it, and it was pinged within the last day. Remove it from its old machine, or the pings from its command", job)
-	}
-	return err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
 
 const backupUUID = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
@@ -98,7 +99,7 @@ func TestKeysOfPings(t *testing.T) {
 	const key = "the-old-ping-key"
 	var log pingLog
 	w := newWorld(t, withTokens, func(o *httpapi.Options) {
-		o.Tokens, o.Log = append(o.Tokens, tokens(t, httpapi.TokenLine("crons", "ping", key))...), slog.New(slog.NewTextHandler(&log, nil))
+		o.Tokens, o.Log = append(o.Tokens, tokens(t, auth.TokenLine("crons", "ping", key))...), slog.New(slog.NewTextHandler(&log, nil))
 	})
 	as := func(role string) string { return "Authorization: Bearer " + secret + role }
 	w.a.ask("PUT", "/v1/jobs/a", jobElsewhere("@manually", "executor_config: {uuid: "+backupUUID+"}"), as("write")).want(201, "")

@@ -11,8 +11,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
 	"github.com/orrery-scheduler/orrery/store"
 	"github.com/orrery-scheduler/orrery/store/storetest"
 )

@@ -13,7 +13,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
@@ -144,29 +144,16 @@ func TestBinaryOutput(t *testing.T) {
 	for _, name := range []string{"spooled", "short"} {
 		w.a.ask("POST", "/v1/jobs", job(name, "hang")).want(201, "")
 		id := w.a.run(name)
-		var fence orrery.Fence
-		eventually(t, "it runs", func() bool {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			for f, run := range w.running {
-				if run.GetJob() == name {
-					fence = f
-					if name == "spooled" {
-						a := run.GetAttempt()
-						out := w.out.Writer(orrery.AttemptID{Execution: orrery.ExecutionID(a.GetExecution()), Slot: int(a.GetSlot()), N: int(a.GetN())})
-						out.Write(spool.Stdout, written)
-					}
-					return true
-				}
-			}
-			return false
-		})
-		supervisor{w}.end(fence, orrery.Result{Succeeded: true, Output: written})
+		run := w.running(id)
+		if name == "spooled" {
+			w.say(run, string(written))
+		}
+		w.machine.Finish(run.GetAttempt().GetExecution(), orrery.Result{Succeeded: true, Output: written})
 		for _, m := range []*member{w.a, w.b} {
 			path := "/v1/jobs/" + name + "/executions/" + id + "/output"
 			events, followed := m.listen(path+"?follow"), []byte(nil)
 			for e := range events {
-				var output httpapi.OutputEvent
+				var output api.OutputEvent
 				if err := json.Unmarshal([]byte(e.data), &output); err != nil {
 					t.Fatal(err)
 				}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
 
 const inYAML = "Content-Type: application/yaml"
@@ -176,13 +176,13 @@ func TestNobodyIsAnonymousOnceAScopeIsDefined(t *testing.T) {
 	w := newWorld(t)
 	w.b.ask("PUT", "/v1/scopes/shop", "run_as: any").want(403, "add an api-token")
 	w.b.ask("POST", "/v1/tokens", `{"name":"ci","role":"admin"}`).want(403, "add an api-token")
-	w.a.api.SetTokens(tokens(t, httpapi.TokenLine("boss", "admin", secret+"admin")))
+	w.a.api.Gate.SetTokens(tokens(t, auth.TokenLine("boss", "admin", secret+"admin")))
 	w.a.ask("PUT", "/v1/scopes/shop", "run_as: any", boss).want(200, "")
 	for _, call := range []string{"GET /v1/jobs", "POST /v1/leave", "POST /v1/pause"} { // before b has heard of it
 		method, path, _ := strings.Cut(call, " ")
 		w.b.ask(method, path, "").want(403, "every request needs a token")
 	}
-	w.b.api.SetScoped(true)
+	w.b.api.Gate.SetScoped(true)
 	w.b.ask("GET", "/debug/pprof/", "").want(401, "no token")
 	token := as[api.Token](w.a.ask("POST", "/v1/tokens", `{"name":"ci","role":"read","scope":"shop"}`, boss).want(201, "")).Token
 	w.b.ask("GET", "/v1/jobs", "", bearer(token)).want(200, "[]")
@@ -202,9 +202,9 @@ func TestTheLifeOfAToken(t *testing.T) {
 	}
 	w.a.ask("POST", "/v1/tokens", `{"name":"ci","role":"read","scope":"typo"}`, boss).want(400, "not defined")
 
-	token, body := httpapi.NewToken(), `{"name":"ci","role":"run","hash":%q}`
-	created := as[api.Token](w.b.ask("POST", "/v1/tokens", fmt.Sprintf(body, httpapi.HashOf(token)), carl, "Idempotency-Key: k").want(201, `"scope":"shop"`))
-	w.a.ask("POST", "/v1/tokens", fmt.Sprintf(body, httpapi.HashOf(token)), carl, "Idempotency-Key: k").want(201, `"id":"`+created.ID+`"`)
+	token, body := auth.NewToken(), `{"name":"ci","role":"run","hash":%q}`
+	created := as[api.Token](w.b.ask("POST", "/v1/tokens", fmt.Sprintf(body, auth.HashOf(token)), carl, "Idempotency-Key: k").want(201, `"scope":"shop"`))
+	w.a.ask("POST", "/v1/tokens", fmt.Sprintf(body, auth.HashOf(token)), carl, "Idempotency-Key: k").want(201, `"id":"`+created.ID+`"`)
 	w.a.ask("POST", "/v1/tokens", `{"name":"ci","role":"run"}`, carl).want(409, "already has a token")
 	if left := time.Until(created.ExpiresAt); left < 89*24*time.Hour || left > 90*24*time.Hour || created.Token != "" {
 		t.Errorf("created %+v", created)

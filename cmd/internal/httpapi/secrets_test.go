@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
-	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 )
 
 const sealedValue = "hunter2-and-more"
@@ -46,20 +46,10 @@ func TestSecretsAreNeverReturned(t *testing.T) {
 	if strings.Contains(log.String(), sealedValue) {
 		t.Error("it is logged")
 	}
-	w.a.ask("POST", "/v1/jobs/a/run", "", write).want(200, "")
-	eventually(t, "the job runs", func() bool {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		for _, run := range w.running {
-			sealed := run.GetSecrets()["db"]
-			value, err := vault.New(bytes.Repeat([]byte{7}, 32)).Open("db", sealed)
-			if err != nil || value != sealedValue || bytes.Contains(sealed, []byte(sealedValue)) {
-				t.Errorf("it got %q: %q, %v", sealed, value, err)
-			}
-			return true
-		}
-		return false
-	})
+	sealed := w.running(w.a.ask("POST", "/v1/jobs/a/run", "", write).want(200, "").header.Get("X-Orrery-Execution")).GetSecrets()["db"]
+	if value, err := vault.New(bytes.Repeat([]byte{7}, 32)).Open("db", sealed); err != nil || value != sealedValue || bytes.Contains(sealed, []byte(sealedValue)) {
+		t.Errorf("it got %q: %q, %v", sealed, value, err)
+	}
 	w.a.ask("DELETE", "/v1/secrets/db", "", write).want(409, "a, b")
 	w.a.ask("DELETE", "/v1/secrets/db?force", "", write).want(200, "db is removed")
 	w.a.ask("DELETE", "/v1/secrets/db?force", "", write).want(404, "")

@@ -15,13 +15,15 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Each problem is one sentence, on any member.
 func TestStatusListsProblems(t *testing.T) {
 	w := newWorld(t)
-	w.a.lags = map[string]uint64{"near": 10, "far": 7000, "silent": httpapi.Silent, "gone": httpapi.Silent}
+	w.a.lags = map[string]uint64{"near": 10, "far": 7000, "silent": status.Silent, "gone": status.Silent}
 	w.a.ask("POST", "/v1/jobs", job("bad", "false")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("asleep", "false")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("soon", "true", `"schedule":"@every 1h"`)).want(201, "")
@@ -99,8 +101,8 @@ func (e elsewhere) RoundTripper(name string) http.RoundTripper {
 	return e.member.RoundTripper(strings.TrimSuffix(name, "2"))
 }
 
-func (e elsewhere) Standing() httpapi.Standing {
-	return httpapi.Standing{Leader: e.leader, CaughtUp: true, Waits: "its secret is another one"}
+func (e elsewhere) Standing() gateway.Standing {
+	return gateway.Standing{Leader: e.leader, CaughtUp: true, Waits: "its secret is another one"}
 }
 
 // Ask treats jobs that never ran as unplaced, since no time passes here in which they could become so.
@@ -151,7 +153,7 @@ func TestStatusOfMembers(t *testing.T) {
 		"one does not vote yet":     {"a", []api.Member{a, b, server("b2")}, true, []string{"server b2 is not a voter: it becomes one when it has caught up"}, map[string]uint64{"b": 0}},
 		"one is behind":             {"a", []api.Member{a, b, server("b2")}, false, []string{"server b2 is 5000 log entries behind"}, map[string]uint64{"b": 0, "b2": 5000}},
 		"one is a little behind":    {"a", []api.Member{a, b, server("b2")}, false, nil, map[string]uint64{"b": 0, "b2": 4999}},
-		"one does not hear it":      {"a", []api.Member{a, b, server("b2")}, true, []string{"server b2 is not accepting log entries from the leader"}, map[string]uint64{"b": 0, "b2": httpapi.Silent}},
+		"one does not hear it":      {"a", []api.Member{a, b, server("b2")}, true, []string{"server b2 is not accepting log entries from the leader"}, map[string]uint64{"b": 0, "b2": status.Silent}},
 	} {
 		w.a.lags = test.lags
 		s := elsewhere{w.a, test.leader, test.members}.status()

@@ -12,7 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -124,4 +125,32 @@ func TestTestRunsAreLimited(t *testing.T) {
 		(<-replies).want(200, `"state":"succeeded"`)
 	}
 	refused.want(429, "4 test runs")
+}
+
+// The other rows are run by TestEachCellOfTheGate in package sim. A test run ends with its request, so no edit meets it.
+func TestATestRunFollowsTheTable(t *testing.T) {
+	rules := gate.Of(gate.TestRun)
+	for name, cell := range map[string]struct {
+		want        gate.Effect
+		draft, post string
+	}{
+		"pause":           {rules.Pause, `"scope":"resting"`, ""},
+		"schedule paused": {rules.SchedulePaused, `"timeout":"1m"`, "/v1/schedule/pause"},
+		"disabled":        {rules.Disabled, `"disabled":true`, ""},
+		"wait_for":        {rules.WaitFor, `"wait_for":[{"job":"import"}]`, ""},
+		"overlap":         {rules.Overlap, `"overlap":"skip"`, "/v1/jobs/report"},
+		"resources":       {rules.Resources, `"uses":{"db":1}`, ""},
+		"scope":           {rules.Scope, `"scope":"lab"`, ""},
+		"member":          {rules.Member, `"tags":{"rack":"none"}`, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, withTokens, testsInto(make(chan *orrerypb.RunAttempt, 1)))
+			w.a.ask("POST", "/v1/jobs:apply", `[{"pause":"rest","scope":"resting"}, {"resource":"db","capacity":1}, {"scope":"lab","members":{"dc":"none"},"run_as":["any"]},
+				{"name":"import","schedule":"@daily","command":"true"}, {"name":"report","schedule":"@daily","command":"true","tags":{"rack":"none"}}]`, boss).want(200, "")
+			if cell.post != "" {
+				w.a.ask("POST", cell.post, "", boss).want(200, "")
+			}
+			w.a.ask("POST", "/v1/jobs:test", job("report", "true", cell.draft), boss).want(map[gate.Effect]int{gate.Passes: 200, gate.Refused: 409}[cell.want], "")
+		})
+	}
 }

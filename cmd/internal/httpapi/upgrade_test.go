@@ -29,19 +29,9 @@ func (w *world) putAsOlder(j orrery.Job) {
 }
 
 // attemptOf runs a job whose command is hang, and returns what its supervisor gets.
-func (w *world) attemptOf(name string) (run *orrerypb.RunAttempt) {
+func (w *world) attemptOf(name string) *orrerypb.RunAttempt {
 	w.t.Helper()
-	w.a.ask("POST", "/v1/jobs/"+name, "").want(200, "")
-	eventually(w.t, name+" runs", func() bool {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		for fence, r := range w.running {
-			run = r
-			delete(w.running, fence)
-		}
-		return run != nil
-	})
-	return run
+	return w.running(w.a.run(name))
 }
 
 func (w *world) planOf(job string, headers ...string) api.Change {

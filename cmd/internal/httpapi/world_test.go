@@ -22,12 +22,13 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
-	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -36,18 +37,17 @@ import (
 const patience = 2 * time.Minute
 
 // world is a cluster of one server, "a", with all its actors, and an agent, "b", that has no state and asks a. Jobs
-// behave according to their commands: true, false, say TEXT, hang.
+// behave as in [memserver.Machine].
 type world struct {
-	t    testing.TB
-	host *host.Host
-	out  *spool.Dir
-	seen *observe.Observer // has the events
+	t       testing.TB
+	host    *host.Host
+	machine *memserver.Machine
+	out     *spool.Dir
+	seen    *observe.Observer // has the events
 
 	mu      sync.Mutex
-	running map[orrery.Fence]*orrerypb.RunAttempt
 	started []*orrerypb.RunAttempt // only those with parameters
-	index   uint64
-	calls   []string // of Admin and Snapshots
+	calls   []string               // of Admin and Snapshots
 
 	a, b *member
 }
@@ -98,7 +98,7 @@ func newWorldOf(t testing.TB, version uint32, options ...func(*httpapi.Options))
 
 // newWorldOn returns a world that takes over a state.
 func newWorldOn(t testing.TB, state *store.State, version uint32, options ...func(*httpapi.Options)) *world {
-	w := &world{t: t, index: state.Index(), seen: observe.New(slog.New(slog.DiscardHandler)), running: map[orrery.Fence]*orrerypb.RunAttempt{}}
+	w := &world{t: t, seen: observe.New(slog.New(slog.DiscardHandler))}
 	w.seen.Serve(observe.Server{StartIndex: func() (uint64, bool) { return 0, true }, Jobs: func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false }})
 	var err error
 	if w.out, err = spool.Create(t.TempDir()); err != nil {
@@ -108,32 +108,18 @@ func newWorldOn(t testing.TB, state *store.State, version uint32, options ...fun
 		Self: "a", Incarnation: 1, Send: func(actors.Address, proto.Message) {},
 		Emit: w.seen.Emit, Failed: func(err error) { t.Error(err) },
 	})
-	self := actors.Member{Name: "a", Incarnation: 1, Server: true}
-	err = w.host.Start(actors.Ports{
-		Server: true, Log: w, State: state, Notify: quiet{w}, Disk: disk{w}, Supervisor: supervisor{w}, Membership: gossip{},
-		Executor: actors.ExecutorBoot{Server: true, ApplyVersion: version, Slots: 100, Executors: []string{"http", "shell"}},
-		Roster:   actors.RosterBoot{Member: self},
-	})
+	w.machine = memserver.New(memserver.Host{Post: w.host.Post, Now: time.Now, Started: w.start}, state.Index())
+	w.machine.Output = []byte("brief")
+	ports, _ := w.machine.Boot(state, actors.ExecutorBoot{ApplyVersion: version, Slots: 100, Executors: []string{"http", "shell"}})
+	err = w.host.Start(ports)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { w.host.Stop(); state.Close() })
-	w.host.Post(actors.StoreName, store.LeaderChanged{Term: 1, Leader: "a"})
-	w.host.Post(actors.StoreName, store.LeadershipGained{Term: 1})
+	w.machine.Elect()
 	w.raise(version)
 	w.a, w.b = w.member("a", true, options), w.member("b", false, options)
 	return w
-}
-
-// raise raises the state's version immediately, as the leader would within a second.
-func (w *world) raise(version uint32) {
-	entry, err := wire.EncodeEntry(&orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{
-		{AtNs: 1, Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}}},
-	}})
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	w.Propose(0, 1, entry)
 }
 
 func (w *world) member(name string, server bool, options []func(*httpapi.Options)) *member {
@@ -156,71 +142,32 @@ func (w *world) member(name string, server bool, options []func(*httpapi.Options
 	return m
 }
 
-// The log commits each proposal immediately.
-
-func (w *world) Propose(_, term uint64, entry []byte) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.index++
-	w.host.Post(actors.StoreName, store.Committed{Index: w.index, Term: term, Entry: entry})
-}
-func (w *world) Verify(seq, _ uint64) {
-	to := actors.DispatcherName
-	if store.VerifierOf(seq) == store.VerifierGateway {
-		to = actors.GatewayName
+// start notes a process, and writes the output of say and hang to the spool.
+func (w *world) start(run *orrerypb.RunAttempt) {
+	if run.GetParams() != nil {
+		w.mu.Lock()
+		w.started = append(w.started, run)
+		w.mu.Unlock()
 	}
-	w.host.Post(to, store.Verified{Seq: seq, OK: true})
-}
-func (w *world) TransferLeadership()                        {}
-func (w *world) Servers() []string                          { return []string{"a"} }
-func (w *world) Applied(uint64)                             {}
-func (w *world) SnapshotChunk(uint64, uint64, []byte, bool) {}
-func (w *world) Restored(uint64, error)                     {}
-
-type quiet struct{ w *world }
-
-func (q quiet) Notify(n *orrerypb.Notification) {
-	q.w.host.Post(actors.NotifierName, actors.NotifyDone{ID: n.GetId()})
-}
-
-type disk struct{ w *world }
-
-func (d disk) Put(key string, _ []byte) {
-	d.w.host.Post(actors.ExecutorName, store.DiskDone{Key: key})
-}
-func (d disk) Delete(key string) { d.w.host.Post(actors.ExecutorName, store.DiskDone{Key: key}) }
-
-type gossip struct{}
-
-func (gossip) SetTags(map[string]string) {}
-func (gossip) Leave()                    {}
-
-type supervisor struct{ w *world }
-
-func (s supervisor) Start(p actors.StartProcess) {
-	fence := orrery.Fence(p.Run.GetAttempt().GetFence())
-	s.w.mu.Lock()
-	s.w.running[fence] = p.Run
-	if p.Run.GetParams() != nil {
-		s.w.started = append(s.w.started, p.Run)
-	}
-	s.w.mu.Unlock()
-	s.w.host.Post(actors.ExecutorName, actors.ProcessStarted{Fence: fence})
-	verb, text, _ := strings.Cut(p.Run.GetExecutorConfig()["command"], " ")
-	switch verb {
-	case "say":
-		s.w.say(p.Run, text)
-		s.end(fence, orrery.Result{Succeeded: true, Output: tailOf(text), Truncated: len(text) > orrery.MaxOutputTail})
-	case "hang":
-		s.w.say(p.Run, text)
-	case "fail":
-		s.end(fence, orrery.Result{ExitCode: 127, Reason: orrery.ReasonExit, Output: []byte("exit status 127; output:\n" + text)})
-	case "false":
-		s.end(fence, orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit})
-	default:
-		s.end(fence, orrery.Result{Succeeded: true, Output: []byte("brief")})
+	if verb, text, _ := strings.Cut(run.GetExecutorConfig()["command"], " "); verb == "say" || verb == "hang" {
+		w.say(run, text)
 	}
 }
+
+// running waits until an execution runs, and returns its attempt.
+func (w *world) running(id string) (run *orrerypb.RunAttempt) {
+	w.t.Helper()
+	eventually(w.t, "execution "+id+" runs", func() bool {
+		all := w.machine.Running()
+		if i := slices.IndexFunc(all, func(r *orrerypb.RunAttempt) bool { return api.FormatID(r.GetAttempt().GetExecution()) == id }); i >= 0 {
+			run = all[i]
+		}
+		return run != nil
+	})
+	return run
+}
+
+func (w *world) raise(version uint32) { w.machine.RaiseVersion(version, time.Unix(0, 1)) }
 
 func (w *world) say(run *orrerypb.RunAttempt, text string) {
 	a := run.GetAttempt()
@@ -228,30 +175,10 @@ func (w *world) say(run *orrerypb.RunAttempt, text string) {
 	out.Write(spool.Stdout, []byte(text))
 }
 
-func tailOf(text string) []byte { return []byte(text[max(0, len(text)-orrery.MaxOutputTail):]) }
-
-func (s supervisor) end(fence orrery.Fence, r orrery.Result) {
-	s.w.mu.Lock()
-	run := s.w.running[fence]
-	delete(s.w.running, fence)
-	s.w.mu.Unlock()
-	if run == nil {
-		return
-	}
-	r.Started, r.Finished = time.Now(), time.Now()
-	s.w.host.Post(actors.ExecutorName, actors.ProcessEnded{Fence: fence, Result: r})
-}
-func (s supervisor) End(fence orrery.Fence, reason orrery.Reason) {
-	s.end(fence, orrery.Result{ExitCode: 143, Reason: reason})
-}
-func (supervisor) SetLease(time.Duration)       {}
-func (supervisor) SetLeased(orrery.Fence, bool) {}
-func (supervisor) Forget(orrery.Fence)          {}
-
 // The backend.
 
-func (m *member) Self() httpapi.Self {
-	return httpapi.Self{Name: m.name, Version: "1.2.3", Server: m.server, Serf: map[string]string{"members": "2"}, Tags: map[string]string{"dc": "dc1"}}
+func (m *member) Self() gateway.Self {
+	return gateway.Self{Name: m.name, Version: "1.2.3", Server: m.server, Serf: map[string]string{"members": "2"}, Tags: map[string]string{"dc": "dc1"}}
 }
 func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	read := r.GetGetJob() != nil || r.GetStatus() != nil
@@ -269,7 +196,7 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 		m.before = nil
 		before()
 	}
-	response, err := m.host.AskInTurn(ctx, r, func() { httpapi.Sent(ctx) })
+	response, err := m.host.AskInTurn(ctx, r, func() { gateway.Sent(ctx) })
 	if status := r.GetStatus(); status != nil && m.behind && !status.GetConsistent() && err == nil {
 		response.Revision = 0 // no calendar yet
 	}
@@ -293,8 +220,8 @@ func (m *member) Members() []api.Member {
 }
 func (m *member) Leader() string { return "a" }
 func (m *member) Ready() error   { return m.ready }
-func (m *member) Standing() httpapi.Standing {
-	s := httpapi.Standing{Leader: m.Leader(), CaughtUp: true, ClockAhead: m.clock}
+func (m *member) Standing() gateway.Standing {
+	s := gateway.Standing{Leader: m.Leader(), CaughtUp: true, ClockAhead: m.clock}
 	if m.server {
 		s.Reports = m.seen.Reports()
 	}

@@ -47,7 +47,7 @@ func alertmanager(s Service, r *report, m message) orrery.Webhook {
 // alertsOf returns the alerts that a report raises or resolves.
 func (s Service) alertsOf(r *report, m message) (all []alert) {
 	about := r.event
-	if !r.bad() {
+	if !r.isProblem() {
 		if about = r.recovers; about == 0 {
 			about = orrery.NewsFailure
 		}
@@ -64,7 +64,7 @@ func (s Service) alertsOf(r *report, m message) (all []alert) {
 		if s.cluster != "" {
 			a.Labels["cluster"] = s.cluster
 		}
-		if !r.bad() {
+		if !r.isProblem() {
 			a.EndsAt = toSeconds(r.at)
 		}
 		all = append(all, a)
@@ -244,7 +244,7 @@ func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event
 	}
 	definition := wire.ToJob(view.GetRecord().GetJob()).WithDefaults(orrery.ClusterConfig{})
 	receivers := definition.Notify.Receivers
-	if job.GetMissedNs() != 0 { // the state has notified of a missed run, so it knows the defaults for them
+	if job.GetMissedNs() != 0 { // the state has sent a notification of a missed run, so it applies the defaults for missed runs
 		receivers = definition.Receivers
 	}
 	if _, members := receivers(wants, occasion); members != orrery.AudienceAll {

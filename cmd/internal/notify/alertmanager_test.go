@@ -17,7 +17,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -33,7 +34,7 @@ type alertmanagerServer struct {
 func newAlertmanager(t *testing.T) *alertmanagerServer {
 	program, err := exec.LookPath("prometheus-alertmanager")
 	if err != nil {
-		t.Skip("Alertmanager is not installed: apt-get install prometheus-alertmanager")
+		longtest.Missing(t, "alertmanager", "apt-get install prometheus-alertmanager")
 	}
 	a := &alertmanagerServer{t: t, program: program, address: networktest.Address(t)}
 	a.start()

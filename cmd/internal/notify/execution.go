@@ -157,7 +157,7 @@ func withOutcome(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) (slot
 // maxPartsExplained is how many parts [explain.FromRecord] explains one by one.
 const maxPartsExplained = 4
 
-// memberCount says how many members share the execution's outcome, or "" if only one does.
+// countMembers says how many members share the execution's outcome, or "" if only one does.
 func countMembers(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
 	alike, all := len(withOutcome(record, outcome)), len(record.GetSlots())
 	if alike < 2 {

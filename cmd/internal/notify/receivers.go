@@ -129,9 +129,9 @@ const (
 	maxBatches = 1000
 )
 
-// batcher combines executions that end with the same cause within a minute. The first is reported
-// immediately. The others stay in the outbox until a message reports them, so none is lost when the
-// leader changes.
+// batcher combines executions that end with the same cause within a minute. The first execution is
+// reported immediately. The others stay in the outbox until a message reports them, so none is lost
+// when the leader changes.
 type batcher struct {
 	now func() time.Time
 
@@ -157,8 +157,8 @@ func (e *batchedError) Error() string {
 func (e *batchedError) delay() time.Duration { return e.wait }
 
 // join adds a notification. If a message has already reported it, sent is true. A [batchedError] says
-// when to retry. Otherwise the caller must send a message now, with the returned lines of the
-// others, and then call finish.
+// when to retry. Otherwise the caller must send a message now, with the returned lines about the
+// other notifications, and then call finish.
 func (b *batcher) join(key string, id uint64, line string) (others []string, sent bool, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

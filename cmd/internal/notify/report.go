@@ -13,9 +13,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
-	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -173,11 +173,11 @@ func whyOf(record *orrerypb.ExecutionRecord, job orrery.Job) string {
 	return explain.FromRecord(record, job).Text
 }
 
-// matters reports whether receivers of only problems and recoveries should get this.
-func (r *report) matters() bool { return r.event != 0 || r.always }
+// isProblemOrRecovery reports whether the report goes to receivers that only want problems and recoveries.
+func (r *report) isProblemOrRecovery() bool { return r.event != 0 || r.always }
 
-// bad reports whether something went wrong.
-func (r *report) bad() bool { return r.event&problems != 0 }
+// isProblem reports whether something went wrong.
+func (r *report) isProblem() bool { return r.event&problems != 0 }
 
 // cause returns the key by which executions are combined in one message.
 func (r *report) cause() string {
@@ -234,7 +234,7 @@ const maxOthers = 20
 
 // message formats a report. link is the public address of the API.
 func (r *report) message(others []string, link string) message {
-	m := message{title: r.headline(), good: !r.bad(), why: r.why, output: r.ownOutput(), link: r.link(link)}
+	m := message{title: r.headline(), good: !r.isProblem(), why: r.why, output: r.ownOutput(), link: r.link(link)}
 	if len(others) > 0 {
 		m.title = fmt.Sprintf("%s, and %d more", m.title, len(others))
 	}
@@ -245,7 +245,7 @@ func (r *report) message(others []string, link string) message {
 	return m
 }
 
-// ownOutput returns the end of the job's own output, without the exit status that why already has.
+// ownOutput returns the end of the job's own output, without the exit status, which the field why already has.
 func (r *report) ownOutput() string {
 	if r.Success {
 		return strings.TrimRight(plain(r.Output), "\n ")

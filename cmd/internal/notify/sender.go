@@ -23,7 +23,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -92,7 +93,9 @@ func ParseHeaders(lines []string) (map[string]string, error) {
 		headers[name] = strings.TrimSpace(value)
 		only := orrery.Webhook{URL: "http://localhost", Headers: map[string]string{name: headers[name]}}
 		if err := only.Validate(""); err != nil {
-			return nil, orrery.Invalidf("header %d: %s", i+1, strings.TrimPrefix(err.Error(), ".headers"))
+			parts := check.PartsOf(err)
+			key := strings.TrimPrefix(parts.Field, ".headers")
+			return nil, orrery.Invalidf("header %d: %s%s%s", i+1, key, parts.Separator, parts.Complaint)
 		}
 	}
 	return headers, nil

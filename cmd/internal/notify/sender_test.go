@@ -20,8 +20,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -85,7 +85,7 @@ type received struct {
 	header                   http.Header
 }
 
-// receiver answers requests and keeps them.
+// listen starts a receiver that answers requests and keeps them.
 func listen(t *testing.T, answer func(w http.ResponseWriter, r *http.Request)) (url string, got func() []received) {
 	var mu sync.Mutex
 	var all []received

@@ -234,7 +234,7 @@ func (s Service) incident(job string) string {
 
 func pagerDuty(s Service, r *report, m message) orrery.Webhook {
 	event := map[string]any{"routing_key": s.key, "dedup_key": s.incident(r.JobName), "event_action": "resolve"}
-	if r.bad() {
+	if r.isProblem() {
 		severity := "error"
 		if r.event == orrery.NewsSlow {
 			severity = "warning"

@@ -52,8 +52,8 @@ func (s *Sender) notifyConfigured(ctx context.Context, n *orrerypb.Notification)
 	return err
 }
 
-// targets returns the receivers of a notification. Its details are only read if there are
-// receivers other than webhooks, as the state has already decided for those.
+// targets returns the receivers of a notification. The notification's details are only read if
+// there are receivers other than webhooks: for webhooks, the state has already decided.
 func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]target, error) {
 	hooks, before, audience := *s.hooks.Load(), kindOf(n) == store.NotificationBefore, orrery.Audience(n.GetAudience())
 	scope, err := s.scopeOf(ctx, n)
@@ -75,17 +75,17 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 	if before {
 		hook = hooks.Before
 	}
-	if hook.URL != "" && audience <= orrery.AudienceRegular && (r == nil || before || !hooks.OnlyFailure || r.bad() || r.always) {
+	if hook.URL != "" && audience <= orrery.AudienceRegular && (r == nil || before || !hooks.OnlyFailure || r.isProblem() || r.always) {
 		all = append(all, target{"webhook " + hook.URL, func(ctx context.Context) error { return s.send(ctx, n, hook) }})
 	}
 	if r == nil {
 		return all, nil
 	}
-	if mail := hooks.Mail; mail.Host != "" && r.owner != "" && !before && audience <= orrery.AudienceRegular && (!mail.OnlyFailure || r.matters()) {
+	if mail := hooks.Mail; mail.Host != "" && r.owner != "" && !before && audience <= orrery.AudienceRegular && (!mail.OnlyFailure || r.isProblemOrRecovery()) {
 		all = append(all, target{"mail", func(ctx context.Context) error { return s.mail(ctx, mail, r, hooks.Link) }})
 	}
 	for _, service := range hooks.Services {
-		if service.kind.pings || !before && audience == orrery.AudienceAll && r.matters() {
+		if service.kind.pings || !before && audience == orrery.AudienceAll && r.isProblemOrRecovery() {
 			all = append(all, target{service.Name + " " + service.url + " " + service.key, func(ctx context.Context) error { return s.notifyService(ctx, service, r, hooks.Link) }})
 		}
 	}
@@ -149,7 +149,7 @@ func (s *Sender) notifyService(ctx context.Context, service Service, r *report, 
 	}
 	post := func(others []string) error { return s.post(ctx, service, r, r.message(others, link)) }
 	if service.kind.pings || service.kind.alerts {
-		if err := post(nil); err != nil || !r.bad() {
+		if err := post(nil); err != nil || !r.isProblem() {
 			return err
 		}
 		return s.resolveIfRecovered(ctx, service, r, link)
@@ -157,8 +157,9 @@ func (s *Sender) notifyService(ctx context.Context, service Service, r *report, 
 	return s.sendBatched(ctx, r, service.Name+" "+service.url, post)
 }
 
-// resolveIfRecovered repeats the recovery for a service that keeps alerts open, in case it was sent
-// before the service accepted the problem. Otherwise the alert would never be resolved.
+// resolveIfRecovered repeats the recovery for a service that keeps alerts open, in case the
+// recovery was sent before the service accepted the problem. Otherwise the alert would never be
+// resolved.
 func (s *Sender) resolveIfRecovered(ctx context.Context, service Service, r *report, link string) error {
 	view, err := s.job(ctx, r.JobName, r.uid)
 	state := view.GetState()
@@ -258,7 +259,7 @@ func joinErrors(errs []error) string {
 	return strings.Join(texts, "; ")
 }
 
-// maxProgress exceeds the number of pending notifications. One that is forgotten is sent again.
+// maxProgress exceeds the number of pending notifications. A notification whose progress is forgotten is sent again.
 const maxProgress = 20_000
 
 // progress remembers which receivers of a pending notification have been notified.

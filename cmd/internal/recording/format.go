@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 )
 
 // A recording is a sequence of parts from one or more members, so files can be concatenated. A part is a one-line
@@ -197,7 +198,7 @@ type layout struct {
 
 // A shape describes a type. It refers to other types by their index in the layout.
 type shape struct {
-	Name   string       `json:"name"` // as Go prints it
+	Name   string       `json:"name"` // see instrument.TypeName
 	Kind   reflect.Kind `json:"kind"`
 	Form   form         `json:"form,omitempty"`
 	Key    int          `json:"key,omitempty"`
@@ -284,7 +285,7 @@ func (l *layout) add(c *catalogue, t reflect.Type) int {
 	if at, known := c.shapes[address(t)]; known {
 		return at
 	}
-	at, s := len(l.Types), &shape{Name: t.String(), Kind: t.Kind(), Form: formOf(t), goType: t}
+	at, s := len(l.Types), &shape{Name: instrument.TypeName(t), Kind: t.Kind(), Form: formOf(t), goType: t}
 	l.Types = append(l.Types, s)
 	c.shapes[address(t)], c.forms[address(t)], c.named[s.Name] = at, s.Form, t
 	switch {

@@ -19,8 +19,8 @@ import (
 // This file masks what jobs run and produce: commands, addresses, headers, output and secrets. Each string keeps its
 // length and punctuation, so all offsets stay valid and the actors decide as they did with the original.
 
-// hidden lists the message fields to mask; for maps, the values.
-var hidden = map[protoreflect.FullName]bool{
+// maskedFields lists the message fields to mask; for maps, the values.
+var maskedFields = map[protoreflect.FullName]bool{
 	"orrery.v1.Job.executor_config": true, "orrery.v1.Processor.config": true, "orrery.v1.RunAttempt.executor_config": true,
 	"orrery.v1.Webhook.url": true, "orrery.v1.Webhook.headers": true, "orrery.v1.Webhook.payload": true,
 	"orrery.v1.Result.output": true, "orrery.v1.Parent.output": true, "orrery.v1.PingRequest.output": true,
@@ -29,8 +29,8 @@ var hidden = map[protoreflect.FullName]bool{
 	"orrery.v1.Scope.notify": true,
 }
 
-// notes lists the message fields whose values are masked only if they look like secrets.
-var notes = map[protoreflect.FullName]bool{
+// maybeSecretFields lists the message fields whose values are masked only if they look like secrets.
+var maybeSecretFields = map[protoreflect.FullName]bool{
 	"orrery.v1.Job.metadata": true, "orrery.v1.Job.labels": true,
 	"orrery.v1.ListJobsRequest.metadata": true, "orrery.v1.ListJobsRequest.labels": true,
 	"orrery.v1.Values.plain": true, "orrery.v1.Result.results": true, "orrery.v1.Parent.results": true, // they decide whether a run starts
@@ -113,9 +113,9 @@ func maskerOf(in, name string) masker {
 	return nil
 }
 
-// kept matches the parts of a text that affect decisions: references to secrets, the scheme of
+// keptPattern matches the parts of a text that affect decisions: references to secrets, the scheme of
 // an address, templates, what follows certain special characters, and what makes a job legacy.
-var kept = regexp.MustCompile(`\{\{[^{}]*\}\}|\bsecret://[\w.-]*|\b(?:https?|wss?|amqps?|nats|tls|tcp|udp)://|\b(?:true|false|null)\b|\\u....|\\.|%..|\(\?.|\bexport\s|:514\b`)
+var keptPattern = regexp.MustCompile(`\{\{[^{}]*\}\}|\bsecret://[\w.-]*|\b(?:https?|wss?|amqps?|nats|tls|tcp|udp)://|\b(?:true|false|null)\b|\\u....|\\.|%..|\(\?.|\bexport\s|:514\b`)
 
 // secretKey matches a member of a JSON object whose value refers to a secret. Its key is kept: masked, it could
 // equal another key, whose value would then replace the reference.
@@ -136,7 +136,7 @@ func mask(b []byte) {
 			}
 		}
 	}
-	keep := kept.FindAllIndex(b, -1)
+	keep := keptPattern.FindAllIndex(b, -1)
 	for _, at := range secretKey.FindAllSubmatchIndex(b, -1) {
 		keep = append(keep, at[2:4])
 	}
@@ -177,11 +177,11 @@ func maskProto(b []byte, desc protoreflect.MessageDescriptor) {
 		}
 		b = b[n:]
 		switch {
-		case hidden[field.FullName()] && field.IsMap():
+		case maskedFields[field.FullName()] && field.IsMap():
 			maskPair(value, maskOption)
-		case notes[field.FullName()]:
+		case maybeSecretFields[field.FullName()]:
 			maskPair(value, maskNote)
-		case hidden[field.FullName()]:
+		case maskedFields[field.FullName()]:
 			mask(value)
 		case field.Message() != nil:
 			maskProto(value, field.Message())

@@ -88,7 +88,7 @@ func (r *Recorder) Actors(p actors.Ports) []actors.Named {
 	all := p.Actors()
 	for i, plain := range all {
 		if plain.Name == actors.ComparerName {
-			continue // it decides by hashes, which masking changes; its orders are recorded like those of a port
+			continue // the Comparer decides by hashes, which masking changes; its messages are recorded like those of a port
 		}
 		index, ok := indexOf(plain.Name)
 		if !ok {

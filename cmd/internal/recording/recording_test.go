@@ -85,6 +85,11 @@ func TestEveryLifeReplays(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes its time, in one goroutine")
 	}
+	replayEveryLife(t, "taken-name.scenario")
+}
+
+func TestEveryLifeOfEveryScenarioReplays_long(t *testing.T) {
+	longtest.Only(t)
 	names, err := fs.Glob(scenarios.Files, "*.scenario")
 	if err != nil {
 		t.Fatal(err)
@@ -93,29 +98,31 @@ func TestEveryLifeReplays(t *testing.T) {
 		if slices.Contains([]string{"long-haul.scenario", "many-members.scenario", "thundering-herd.scenario"}, name) {
 			continue // they take minutes
 		}
-		s := load(t, name)
 		t.Run(strings.TrimSuffix(name, ".scenario"), func(t *testing.T) {
-			if name != "taken-name.scenario" {
-				longtest.Only(t)
-			}
-			lives, r := record(t, s)
-			steps, checkpoints := 0, 0
-			for _, l := range lives {
-				steps += replayed(t, l, recording.Options{Release: "test"})
-				checkpoints += len(l.Parts)
-			}
-			t.Logf("%d steps of %d lives, from %d checkpoints", steps, len(lives), checkpoints)
-			if steps < 1000 || checkpoints <= len(lives) {
-				t.Errorf("only %d steps of %d lives, from %d checkpoints: this sees nothing", steps, len(lives), checkpoints)
-			}
-			plain, err := sim.Run(s, s.Seeds.First, sim.Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if plain.Hash != r.Hash {
-				t.Errorf("the run was %s when it was recorded, and is %s", r.Hash, plain.Hash)
-			}
+			t.Parallel()
+			replayEveryLife(t, name)
 		})
+	}
+}
+
+func replayEveryLife(t *testing.T, name string) {
+	s := load(t, name)
+	lives, r := record(t, s)
+	steps, checkpoints := 0, 0
+	for _, l := range lives {
+		steps += replayed(t, l, recording.Options{Release: "test"})
+		checkpoints += len(l.Parts)
+	}
+	t.Logf("%d steps of %d lives, from %d checkpoints", steps, len(lives), checkpoints)
+	if steps < 1000 || checkpoints <= len(lives) {
+		t.Errorf("only %d steps of %d lives, from %d checkpoints: this sees nothing", steps, len(lives), checkpoints)
+	}
+	plain, err := sim.Run(s, s.Seeds.First, sim.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if plain.Hash != r.Hash {
+		t.Errorf("the run was %s when it was recorded, and is %s", r.Hash, plain.Hash)
 	}
 }
 

@@ -118,7 +118,7 @@ func natsConsumer(ctx context.Context, s *subscription, conn *nats.Conn, subject
 	if consumer, err := stream.Consumer(ctx, config.Durable); !errors.Is(err, jetstream.ErrConsumerNotFound) {
 		return consumer, err
 	}
-	if stream.CachedInfo().Config.Retention != jetstream.WorkQueuePolicy { // which only holds what is not done
+	if stream.CachedInfo().Config.Retention != jetstream.WorkQueuePolicy { // a work queue only holds unacknowledged messages
 		config.DeliverPolicy, config.OptStartTime = jetstream.DeliverByStartTimePolicy, new(s.start().UTC())
 	}
 	return stream.CreateConsumer(ctx, config)

@@ -44,7 +44,7 @@ func listenToRabbitMQ(ctx context.Context, s *subscription, o *orrery.OptionValu
 	s.listening()
 	for d := range deliveries { // until the connection ends, as it does after ctx
 		m := message{id: queue + ":" + d.MessageId, source: "message " + d.MessageId + " of " + queue, body: d.Body}
-		if d.MessageId == "" { // nothing tells a second delivery from a second message
+		if d.MessageId == "" { // a redelivery cannot be distinguished from a new message
 			m.id, m.source = m.id+rand.Text(), "a message of "+queue
 		}
 		if err := s.book(ctx, m, hold); err != nil {

@@ -5,14 +5,13 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestAFolderIsReadAsTheUserOfTheScope(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("only root may become another user")
-	}
+	longtest.NeedRoot(t)
 	dir := must(os.MkdirTemp("", "orrery-scope-"))
 	defer os.RemoveAll(dir)
 	must(0, os.WriteFile(dir+"/a.csv", nil, 0o644))

@@ -18,8 +18,8 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -28,8 +28,8 @@ const (
 	// brokerTimeout limits connecting, and each request to a broker.
 	brokerTimeout = 8 * time.Second
 
-	// checkEvery is how often a quiet subscription checks that its broker is still there, and
-	// how often the broker hears that a message is still being held.
+	// checkEvery is how often a quiet subscription checks that its broker is still there, and how
+	// often it tells the broker that a message is still being held.
 	checkEvery = 5 * time.Second
 )
 
@@ -206,7 +206,7 @@ func (s *subscription) readTLS(o *orrery.OptionValues, noVerify string) task.TLS
 }
 
 // dial opens a connection that closes a second after ctx ends, so that no library waits for a
-// silent broker, but each can take its leave.
+// silent broker, but each can disconnect cleanly.
 func (s *subscription) dial(ctx context.Context, address string) (net.Conn, error) {
 	limited, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()

@@ -24,9 +24,9 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -153,10 +153,9 @@ func kafkaBroker(t *testing.T) testBroker {
 
 // rabbitMQBroker starts Debian's RabbitMQ. It restarts by SIGKILL.
 func rabbitMQBroker(t *testing.T) testBroker {
-	longtest.Only(t)
 	const program = "/usr/lib/rabbitmq/bin/rabbitmq-server"
 	if _, err := os.Stat(program); err != nil {
-		t.Skip("RabbitMQ is not installed: apt-get install rabbitmq-server")
+		longtest.Missing(t, "rabbitmq", "apt-get install rabbitmq-server")
 	}
 	dir, port, names := t.TempDir(), networktest.Port(t), networktest.Port(t)
 	env := append(os.Environ(), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+names,
@@ -201,74 +200,80 @@ func accepts(port string) bool {
 	return err == nil
 }
 
-// The member dies with the third message in its hands, and the broker with the sixth.
 func TestEachMessageHasOneKeyWhoeverDies(t *testing.T) {
 	t.Parallel()
-	for name, start := range map[string]func(*testing.T) testBroker{"nats": natsBroker, "kafka": kafkaBroker, "rabbitmq": rabbitMQBroker} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			b, m := start(t), newMember(t)
-			if b.kind != orrery.ExecutorRabbitMQ { // whose queues only hold what is not done
-				b.send(`{"n": 0}`)
-				sent := time.Now()
-				eventually(t, "a later millisecond", func() bool { return time.Since(sent) > time.Millisecond })
-			}
-			trigger := m.trigger(b.kind, b.options)
-			const total = 10
-			for n := range total {
-				b.send(fmt.Sprintf(`{"n": %d, "other": true}`, n+1))
-			}
-			m.listen(trigger)
-			keys, booked := map[string]string{}, map[string]bool{} // by n; by key
-			for len(booked) < total {
-				arrived := m.message(trigger)
-				n := arrived.Given.Values["n"]
-				known, again := keys[n]
-				if keys[n] = arrived.Key; n == "0" || again && known != arrived.Key || !again && booked[arrived.Key] || orrery.CheckBookingKey(arrived.Key) != nil {
-					t.Fatalf("message %s has the key %q; before: %q; booked: %v", n, arrived.Key, known, booked)
-				}
-				if n == "3" && !again {
-					m.listen(trigger)
-					continue
-				}
-				if n == "6" && !again {
-					b.restart()
-				}
-				booked[arrived.Key] = true
-				m.Ack(m.ref)
-			}
+	t.Run("nats", func(t *testing.T) { eachMessageHasOneKey(t, natsBroker) })
+	t.Run("kafka", func(t *testing.T) { eachMessageHasOneKey(t, kafkaBroker) })
+}
 
-			// unbooked acknowledges what comes again, and counts it.
-			unbooked := func() (arrived actors.MessageArrived, repeated int) {
-				for arrived = m.message(trigger); booked[arrived.Key]; arrived = m.message(trigger) {
-					repeated++
-					m.Ack(m.ref)
-				}
-				return arrived, repeated
-			}
-			b.send(`{"n": 11, "pin": "1234"}`)
-			secret, _ := unbooked()
-			if pin, err := m.cfg.Vault.Open(orrery.SealedName("pin"), secret.Given.Sealed["pin"]); pin != "1234" || len(secret.Given.Values) != 1 {
-				t.Errorf("a secret value: got %+v, %v", secret, err)
-			}
-			booked[secret.Key] = true
-			m.Ack(m.ref)
-			b.send("not JSON")
-			unfit, _ := unbooked()
-			if _, err := (orrery.Params{}).Resolve(unfit.Given, orrery.Given{}, nil); err == nil || !strings.Contains(err.Error(), "not JSON") {
-				t.Errorf("a message that does not fit: got %+v", unfit)
-			}
-			// A subscription that closes waits only a second for its broker, so its last acknowledgements may be lost.
-			eventually(t, "the broker to keep the acknowledgements", func() bool {
-				m.listen(trigger)
-				first, repeated := unbooked()
-				if first.Key != unfit.Key {
-					t.Fatalf("got %+v, want the message that was never acknowledged", first)
-				}
-				return repeated == 0
-			})
-		})
+func TestEachMessageOfRabbitMQHasOneKey_long(t *testing.T) {
+	longtest.Only(t)
+	eachMessageHasOneKey(t, rabbitMQBroker)
+}
+
+// The member dies with the third message in its hands, and the broker with the sixth.
+func eachMessageHasOneKey(t *testing.T, start func(*testing.T) testBroker) {
+	t.Parallel()
+	b, m := start(t), newMember(t)
+	if b.kind != orrery.ExecutorRabbitMQ { // whose queues only hold what is not done
+		b.send(`{"n": 0}`)
+		sent := time.Now()
+		eventually(t, "a later millisecond", func() bool { return time.Since(sent) > time.Millisecond })
 	}
+	trigger := m.trigger(b.kind, b.options)
+	const total = 10
+	for n := range total {
+		b.send(fmt.Sprintf(`{"n": %d, "other": true}`, n+1))
+	}
+	m.listen(trigger)
+	keys, booked := map[string]string{}, map[string]bool{} // by n; by key
+	for len(booked) < total {
+		arrived := m.message(trigger)
+		n := arrived.Given.Values["n"]
+		known, again := keys[n]
+		if keys[n] = arrived.Key; n == "0" || again && known != arrived.Key || !again && booked[arrived.Key] || orrery.CheckBookingKey(arrived.Key) != nil {
+			t.Fatalf("message %s has the key %q; before: %q; booked: %v", n, arrived.Key, known, booked)
+		}
+		if n == "3" && !again {
+			m.listen(trigger)
+			continue
+		}
+		if n == "6" && !again {
+			b.restart()
+		}
+		booked[arrived.Key] = true
+		m.Ack(m.ref)
+	}
+
+	// unbooked acknowledges what comes again, and counts it.
+	unbooked := func() (arrived actors.MessageArrived, repeated int) {
+		for arrived = m.message(trigger); booked[arrived.Key]; arrived = m.message(trigger) {
+			repeated++
+			m.Ack(m.ref)
+		}
+		return arrived, repeated
+	}
+	b.send(`{"n": 11, "pin": "1234"}`)
+	secret, _ := unbooked()
+	if pin, err := m.cfg.Vault.Open(orrery.SealedName("pin"), secret.Given.Sealed["pin"]); pin != "1234" || len(secret.Given.Values) != 1 {
+		t.Errorf("a secret value: got %+v, %v", secret, err)
+	}
+	booked[secret.Key] = true
+	m.Ack(m.ref)
+	b.send("not JSON")
+	unfit, _ := unbooked()
+	if _, err := (orrery.Params{}).Resolve(unfit.Given, orrery.Given{}, nil); err == nil || !strings.Contains(err.Error(), "not JSON") {
+		t.Errorf("a message that does not fit: got %+v", unfit)
+	}
+	// A subscription that closes waits only a second for its broker, so its last acknowledgements may be lost.
+	eventually(t, "the broker to keep the acknowledgements", func() bool {
+		m.listen(trigger)
+		first, repeated := unbooked()
+		if first.Key != unfit.Key {
+			t.Fatalf("got %+v, want the message that was never acknowledged", first)
+		}
+		return repeated == 0
+	})
 }
 
 func TestAFailedSubscriptionSaysWhyWithoutSecrets(t *testing.T) {

@@ -58,9 +58,9 @@ const faint = `(() => {
 	return [...found];
 })()`
 
-// TestAccessibility: text is readable in both themes, each control has a name, the keyboard reaches all
+// TestAccessibility_long: text is readable in both themes, each control has a name, the keyboard reaches all
 // controls in order, and nothing is wider than a phone.
-func TestAccessibility(t *testing.T) {
+func TestAccessibility_long(t *testing.T) {
 	longtest.Only(t)
 	m := demo(t)
 	browser := browsertest.Start(t)

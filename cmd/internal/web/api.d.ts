@@ -68,6 +68,12 @@ export interface BackfillJob {
   failed: number;
   /** cancelled or skipped */
   cancelled: number;
+  /** dates on which a run failed, or was lost, cancelled or skipped */
+  failed_dates?: Array<string>;
+  /** all jobs of the backfill, with those that run after the named ones */
+  jobs?: Array<string>;
+  /** runs of any of those jobs are still to end */
+  open?: boolean;
 }
 
 export interface Backoff {
@@ -223,6 +229,10 @@ export interface Change {
   schedule_text?: string;
   /** next due times, if requested */
   next?: Array<Occurrence>;
+  /** runs that have not started: they follow an update, and a deletion cancels them */
+  waiting?: number;
+  /** bookings that wait, likewise */
+  bookings?: number;
   /** of a calendar: the first 200 jobs whose due times it moves */
   moves?: Array<DueMove>;
   /** total number of such jobs */
@@ -364,6 +374,8 @@ export interface DueMove {
   after?: string;
   /** a new due time that has already passed, and does not run */
   past?: string;
+  /** a past due time that took the place of the one in after, so that the job runs twice */
+  ran?: string;
 }
 
 export interface EarlyJob {
@@ -466,9 +478,13 @@ export interface Execution {
   blocker?: string;
   attempts?: Array<Attempt>;
   warnings?: Array<string>;
-  /** version of the job when the execution was created */
+  /** version of the job that it runs; it follows edits until it has members */
   job_version?: number;
-  /** why the execution is waiting */
+  /** the condition that it waits for */
+  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping";
+  /** with the wait wait_for: the jobs that have not ended as required on its date */
+  awaits?: Array<string>;
+  /** the wait in words */
   waits_for?: string;
   /** time of the next attempt, in state backoff */
   retry_at?: string;
@@ -489,7 +505,7 @@ export interface Execution {
   marked?: boolean;
   /** name of the API token that booked, retried or marked it */
   by?: string;
-  /** pause that skipped it, or that its failure began */
+  /** pause that holds or skipped it, or that its failure began */
   pause?: string;
 }
 
@@ -1674,6 +1690,8 @@ export interface Why {
   due?: string;
   /** state of the execution */
   state: string;
+  /** the condition that it waits for */
+  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping";
   /** explanation in one or more sentences */
   text: string;
   /** field of the job that decided this, with its value */

@@ -23,9 +23,9 @@ func open(t *testing.T, m *member, path string) *browsertest.Tab {
 	return b
 }
 
-// TestFromAMistakeToAJobThatWorks follows the usual path: a job is written with a mistake, run, seen to
+// TestFromAMistakeToAJobThatWorks_long follows the usual path: a job is written with a mistake, run, seen to
 // fail, fixed, and due at the right time.
-func TestFromAMistakeToAJobThatWorks(t *testing.T) {
+func TestFromAMistakeToAJobThatWorks_long(t *testing.T) {
 	longtest.Only(t)
 	b := open(t, start(t), "new")
 	const job = "name: report\nschedule: %s\ntimezone: Europe/Berlin\nexecutor: shell\ncommand: |\n  echo begun; sleep 1; echo counted; %s\n"
@@ -58,8 +58,8 @@ func TestFromAMistakeToAJobThatWorks(t *testing.T) {
 	b.Says("succeeded")
 }
 
-// TestTwoPeopleEditOneJob: no edit is lost or overwritten unseen.
-func TestTwoPeopleEditOneJob(t *testing.T) {
+// TestTwoPeopleEditOneJob_long: no edit is lost or overwritten unseen.
+func TestTwoPeopleEditOneJob_long(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"shared","schedule":"@daily","executor":"shell","command":"true","owner":"anna"}`)
@@ -79,8 +79,8 @@ func TestTwoPeopleEditOneJob(t *testing.T) {
 	}
 }
 
-// TestReadersCannotChangeAnything: they see everything, and why the buttons are disabled.
-func TestReadersCannotChangeAnything(t *testing.T) {
+// TestReadersCannotChangeAnything_long: they see everything, and why the buttons are disabled.
+func TestReadersCannotChangeAnything_long(t *testing.T) {
 	longtest.Only(t)
 	p, err := programs()
 	if err != nil {
@@ -131,8 +131,8 @@ func TestReadersCannotChangeAnything(t *testing.T) {
 	b.Says("All is well.")
 }
 
-// TestMarkupStaysText: a job's name, output and errors cannot inject markup.
-func TestMarkupStaysText(t *testing.T) {
+// TestMarkupStaysText_long: a job's name, output and errors cannot inject markup.
+func TestMarkupStaysText_long(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	const evil = `<img src=x onerror=window.taken=1><script>window.taken=1</script>&amp;`
@@ -153,8 +153,8 @@ func TestMarkupStaysText(t *testing.T) {
 	}
 }
 
-// TestThePageSurvivesAFailover: it says that no job starts, then names the new leader, and keeps working.
-func TestThePageSurvivesAFailover(t *testing.T) {
+// TestThePageSurvivesAFailover_long: it says that no job starts, then names the new leader, and keeps working.
+func TestThePageSurvivesAFailover_long(t *testing.T) {
 	longtest.Only(t)
 	servers := startServers(t, 3)
 	leader := leaderOf(servers)
@@ -190,8 +190,8 @@ func TestThePageSurvivesAFailover(t *testing.T) {
 	b.Wait(`[...document.querySelectorAll(".dues time")].every((due) => due.textContent === "on hold") && !/due (in|now)/i.test(document.querySelector(".state").innerText)`)
 }
 
-// TestAThousandEventsASecondLeaveThePageCalm: it gets one digest a second.
-func TestAThousandEventsASecondLeaveThePageCalm(t *testing.T) {
+// TestAThousandEventsASecondLeaveThePageCalm_long: it gets one digest a second.
+func TestAThousandEventsASecondLeaveThePageCalm_long(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	var jobs []string
@@ -218,8 +218,8 @@ func TestAThousandEventsASecondLeaveThePageCalm(t *testing.T) {
 	}
 }
 
-// TestWhyNothingRan: a job's page explains a due time that has no execution.
-func TestWhyNothingRan(t *testing.T) {
+// TestWhyNothingRan_long: a job's page explains a due time that has no execution.
+func TestWhyNothingRan_long(t *testing.T) {
 	longtest.Only(t)
 	b := open(t, start(t), "new")
 	b.Fill("Definition", "name: report\nschedule: \"0 30 2 * * *\"\nexecutor: shell\ncommand: \"true\"\n")

@@ -19,7 +19,7 @@ import (
 	"github.com/zitadel/oidc/v3/example/server/storage"
 	"github.com/zitadel/oidc/v3/pkg/oidc"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
@@ -56,7 +56,7 @@ func company(t *testing.T) *member {
 	site.Start()
 	t.Cleanup(site.Close)
 
-	m := launch(t, "", "--dev", "--bind-addr", free(t), "--rpc-port", portOf(free(t)), "--api-token", httpapi.TokenLine("root", "admin", "of root"),
+	m := launch(t, "", "--dev", "--bind-addr", free(t), "--rpc-port", portOf(free(t)), "--api-token", auth.TokenLine("root", "admin", "of root"),
 		"--http-addr", address, "--external-url", "http://"+address, "--oidc-issuer", issuer, "--oidc-client-id", "orrery", "--oidc-client-secret", "secret")
 	m.url, m.token = "http://"+address+"/", "of root"
 	m.ready()
@@ -75,7 +75,7 @@ func logIn(b *browsertest.Tab, user string) {
 	b.Do(chromedp.Click(chromedp.CSS("button")), chromedp.WaitNotPresent(chromedp.CSS("#password")))
 }
 
-func TestATeamLogsIn(t *testing.T) {
+func TestATeamLogsIn_long(t *testing.T) {
 	longtest.Only(t)
 	m, browser := company(t), browsertest.Start(t)
 	visit := func(t *testing.T, address string) *browsertest.Tab {

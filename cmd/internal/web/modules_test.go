@@ -45,6 +45,17 @@ var modules = map[string]struct{ script, want string }{
 		const says = (text) => [...h("p", null, linked(text)).childNodes].map((n) => (n.tagName ? "<" + n.textContent + " " + n.getAttribute("href") + ">" : n.data)).join("");
 		return ["See http://w/a_(b), (or https://w/c).", "[the runbook](https://w/r?a=1#b)!", "[x](javascript:alert(1)) data:text/html,x"].map(says).join("|");`,
 		"See <http://w/a_(b) http://w/a_(b)>, (or <https://w/c https://w/c>).|<the runbook https://w/r?a=1#b>!|[x](javascript:alert(1)) data:text/html,x"},
+	"what is read out of the API's texts": {`
+		const p = await import("/ui/phrases.js");
+		const { reasonText } = await import("/ui/parts.js");
+		return [reasonText({ reason: "start_failed: sh: not found" }), reasonText({ reason: "timeout" }), p.withoutUnplaced("unplaced: all are full"),
+			p.pieces("At 2026-01-02 03:04:05Z execution 7 ran").map((x) => x.at ?? x.execution ?? x.text).join("+"),
+			p.explanationSentences("Attempt 1 of 1 failed. No retries were left.").join("+"), p.explanationSentences("It succeeded on m with attempt 1 of 1."),
+			p.verdictSentences("One is late. 2 wait.").join("+"), Object.values(p.placed("line 3, column 4: wrong")),
+			p.ownOutput("exit 1; output:\nboom"), p.withoutClusterZone("daily, the cluster's zone"), p.pauseIn("pause p") + p.pauseIn("paused"),
+			p.isWithheld("a job of scope s"), p.isWithheld("job")].join("|");`,
+		"sh: not found|timed out|all are full|At +2026-01-02T03:04:05Z+ +7+ ran|It failed.+No retries were left.|It succeeded on m.|" +
+			"One is late.+2 wait.|3,4,wrong|boom|daily|p|true|false"},
 	"whether failures are getting worse": {`
 		const { direction } = await import("/ui/now/failures.js");
 		return [[0, 9], [1, 0], [14, 3], [3, 2], [90, 100], [110, 100], [3, 14]].map(([now, before]) => direction(now, before)[0]).join("|");`,

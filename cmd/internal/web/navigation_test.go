@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestBackRestoresTheScrollPosition in a long list, though its rows load after the page.
-func TestBackRestoresTheScrollPosition(t *testing.T) {
+// TestBackRestoresTheScrollPosition_long in a long list, though its rows load after the page.
+func TestBackRestoresTheScrollPosition_long(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	var jobs []string

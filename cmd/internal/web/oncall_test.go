@@ -27,9 +27,9 @@ type night struct {
 	fixed   string // a job succeeds once this folder has a file with its name
 }
 
-// TestANightOnCall follows a user with a phone through the pages. Twenty of the jobs sync-00 to sync-23
+// TestANightOnCall_long follows a user with a phone through the pages. Twenty of the jobs sync-00 to sync-23
 // fail at first, in that order.
-func TestANightOnCall(t *testing.T) {
+func TestANightOnCall_long(t *testing.T) {
 	longtest.Only(t)
 	n := night{m: start(t), browser: browsertest.Start(t), fixed: t.TempDir()}
 	var jobs []string
@@ -39,7 +39,7 @@ func TestANightOnCall(t *testing.T) {
 		jobs = append(jobs, fmt.Sprintf(`{"name":%q,"schedule":"@manually","timezone":"Asia/Kathmandu","executor":"shell","command":%q,
 			"description":"See [the runbook](%srunbook)."}`, name, command, n.m.url))
 	}
-	jobs = append(jobs, `{"name":"long","schedule":"@manually","executor":"shell","command":"sleep 600"}`)
+	jobs = append(jobs, `{"name":"slow","schedule":"@manually","executor":"shell","command":"sleep 600"}`)
 	n.m.ask("POST", "v1/jobs:apply", "["+strings.Join(jobs, ",")+"]")
 	for i := range 20 {
 		n.m.run(fmt.Sprintf("sync-%02d", i), 1)
@@ -144,12 +144,12 @@ func (n night) aRunAsksFirst(t *testing.T) {
 	b.Press("Hide 1 resolved")
 	b.Wait(failingRow("sync-22") + ` === undefined`)
 
-	browsertest.JS[bool](b, `(location.hash = "#/jobs/long", true)`)
+	browsertest.JS[bool](b, `(location.hash = "#/jobs/slow", true)`)
 	b.Press("Run now")
 	b.Press("Run")
 	b.Says("Follow the log")
-	b.Press("Cancel long " + n.list(t, "v1/jobs/long/executions?limit=1", "id")[0])
-	message(b, `long \d+ was cancelled`)
+	b.Press("Cancel slow " + n.list(t, "v1/jobs/slow/executions?limit=1", "id")[0])
+	message(b, `slow \d+ was cancelled`)
 }
 
 func (n night) theJobSaysWhy(t *testing.T) {
@@ -205,14 +205,14 @@ func (n night) disablingIsUndone(t *testing.T) {
 }
 
 func (n night) manyRunsAreCancelled(t *testing.T) {
-	b := n.open(t, "jobs?search=long")
+	b := n.open(t, "jobs?search=slow")
 	b.Says("1 job matches")
 	b.Press("Select all jobs shown")
 	b.Press("Run")
 	b.Press("Run 1 job")
 	b.Press("Close")
 	b.Press("Cancel them")
-	n.m.until("it is cancelled", func() bool { return n.list(t, "v1/jobs/long/executions?limit=1", "state")[0] == "cancelled" })
+	n.m.until("it is cancelled", func() bool { return n.list(t, "v1/jobs/slow/executions?limit=1", "state")[0] == "cancelled" })
 }
 
 func (n night) pausesAndDrains(t *testing.T) {
@@ -243,8 +243,8 @@ func (n night) theFocusIsNotLost(t *testing.T) {
 
 	var running []string
 	for range 2 {
-		n.m.ask("POST", "v1/jobs/long/run", "")
-		running = append(running, n.list(t, "v1/jobs/long/executions?limit=1", "id")[0])
+		n.m.ask("POST", "v1/jobs/slow/run", "")
+		running = append(running, n.list(t, "v1/jobs/slow/executions?limit=1", "id")[0])
 	}
 	link := func(id string) string {
 		return fmt.Sprintf(`document.querySelector('.columns .panel [data-key=%q] a')`, id)
@@ -252,9 +252,9 @@ func (n night) theFocusIsNotLost(t *testing.T) {
 	browsertest.JS[bool](b, `(location.hash = "#/", true)`)
 	b.Wait(`document.querySelector(".now .columns .panel")?.querySelectorAll("li").length === 2`)
 	browsertest.JS[bool](b, `(`+link(running[0])+`.focus(), true)`)
-	n.m.ask("POST", "v1/jobs/long/executions/"+running[0]+"/cancel", "")
+	n.m.ask("POST", "v1/jobs/slow/executions/"+running[0]+"/cancel", "")
 	b.Wait(`!` + link(running[0]) + ` && document.activeElement === ` + link(running[1]))
-	n.m.ask("POST", "v1/jobs/long/executions/"+running[1]+"/cancel", "")
+	n.m.ask("POST", "v1/jobs/slow/executions/"+running[1]+"/cancel", "")
 	b.Wait(`document.activeElement.innerText === "Nothing is running."`)
 }
 

@@ -3,21 +3,22 @@
 package web_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 var pictures = flag.String("pictures", "", "write what the pages look like into this folder")
 
-// TestPictures draws all pages as they are on a desk and on a phone, in both themes. With -agent
+// TestPictures_long draws all pages as they are on a desk and on a phone, in both themes. With -agent
 // it looks at an agent that runs.
-func TestPictures(t *testing.T) {
-	if *pictures == "" {
-		t.Skip("no -pictures: make pictures draws those of the README")
-	}
+func TestPictures_long(t *testing.T) {
+	longtest.Only(t)
+	folder := cmp.Or(*pictures, t.TempDir())
 	m := demo(t)
 	browser := browsertest.Start(t)
 	for name, path := range pages {
@@ -27,7 +28,7 @@ func TestPictures(t *testing.T) {
 			for width, height := range map[int64]int64{1200: 800, 390: 800} {
 				for _, theme := range []string{"light", "dark"} {
 					b.Look(width, height, theme == "dark")
-					b.Picture(*pictures, fmt.Sprintf("%s-%d-%s", name, width, theme))
+					b.Picture(folder, fmt.Sprintf("%s-%d-%s", name, width, theme))
 				}
 			}
 		})

@@ -17,9 +17,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestWritingAndPlanning follows a developer and a lead through the pages, on one agent with two slots.
+// TestWritingAndPlanning_long follows a developer and a lead through the pages, on one agent with two slots.
 // Twelve jobs start at 02:00 on a distant day, so nothing depends on the time of the test.
-func TestWritingAndPlanning(t *testing.T) {
+func TestWritingAndPlanning_long(t *testing.T) {
 	longtest.Only(t)
 	agent, browser := start(t, "--slots", "2"), browsertest.Start(t)
 	jobs := []string{`{"name":"poll","schedule":"0 0 * 9 3 * 2100","executor":"shell","command":"true","metadata":{"orrery/move":"1s"}}`}

@@ -9,9 +9,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestTryAChangeBeforeItIsSaved is the way from a job to what a change would do tomorrow: with a mistake,
+// TestTryAChangeBeforeItIsSaved_long is the way from a job to what a change would do tomorrow: with a mistake,
 // then without, and back from a link.
-func TestTryAChangeBeforeItIsSaved(t *testing.T) {
+func TestTryAChangeBeforeItIsSaved_long(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	b := open(t, m, "rehearse")
@@ -48,8 +48,8 @@ func TestTryAChangeBeforeItIsSaved(t *testing.T) {
 	b.Check("nothing is asked again", `document.querySelector(".under-way").hidden`)
 }
 
-// TestWhatThePageOffersCanBeRehearsed rehearses each kind of failure that the form offers.
-func TestWhatThePageOffersCanBeRehearsed(t *testing.T) {
+// TestWhatThePageOffersCanBeRehearsed_long rehearses each kind of failure that the form offers.
+func TestWhatThePageOffersCanBeRehearsed_long(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"beat","schedule":"* * * * *","executor":"shell","command":"true"}`)
@@ -70,8 +70,8 @@ func TestWhatThePageOffersCanBeRehearsed(t *testing.T) {
 	}
 }
 
-// TestARehearsalCanBeCancelled: it would take long, and the next one does not wait for it.
-func TestARehearsalCanBeCancelled(t *testing.T) {
+// TestARehearsalCanBeCancelled_long: it would take long, and the next one does not wait for it.
+func TestARehearsalCanBeCancelled_long(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"beat","schedule":"* * * * * *","executor":"shell","command":"true"}`)

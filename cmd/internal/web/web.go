@@ -1,19 +1,15 @@
 // Package web serves the static files of the web interface, which get all data from the API.
 //
-// The binary embeds the folder static as static.zip, which takes a third of the space. Update it with `go
-// test ./cmd/internal/web -update`.
-//
-// The folder has plain modules and style sheets, and no build step. A member joins them into three files
-// when it is first asked for one. Their addresses contain a version, a hash of the folder, so that browsers
-// can keep them.
+// The binary embeds the folder static, which has plain modules and style sheets, and no build step. A member
+// joins them into three files when it is first asked for one. Their addresses contain a version, a hash of
+// the folder, so that browsers can cache them.
 package web
 
 import (
-	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
-	_ "embed"
+	"embed"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -23,8 +19,8 @@ import (
 	"time"
 )
 
-//go:embed static.zip
-var static string
+//go:embed static
+var static embed.FS
 
 // policy only allows the pages' own scripts and requests to their own origin.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
@@ -73,9 +69,9 @@ type site struct {
 
 var embedded = sync.OnceValue(func() *site {
 	var s *site
-	folder, err := zip.NewReader(strings.NewReader(static), int64(len(static)))
+	folder, err := fs.Sub(static, "static")
 	if err == nil {
-		s, err = newSite(folder, fmt.Sprintf("%.6x", sha256.Sum256([]byte(static))))
+		s, err = newSite(folder)
 	}
 	if err != nil {
 		panic("web: the files of the web interface are damaged: " + err.Error())
@@ -85,20 +81,23 @@ var embedded = sync.OnceValue(func() *site {
 
 // newSite reads a folder and joins its scripts and styles. The single files stay available: in a rolling
 // upgrade, the main page of an older release asks for them.
-func newSite(folder fs.FS, version string) (*site, error) {
-	s := &site{version: version, files: map[string]*File{}}
+func newSite(folder fs.FS) (*site, error) {
+	s := &site{files: map[string]*File{}}
+	hash := sha256.New()
 	err := fs.WalkDir(folder, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
 		plain, err := fs.ReadFile(folder, name)
 		s.files[name] = newFile(name, plain)
+		fmt.Fprintln(hash, name, s.files[name].tag)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	restName := "pages-" + version + ".js" // it only fits the first script of the same version
+	s.version = fmt.Sprintf("%.6x", hash.Sum(nil))
+	restName := "pages-" + s.version + ".js" // it only fits the first script of the same version
 	first, rest, err := link(folder, "./"+restName)
 	if err != nil {
 		return nil, err
@@ -108,7 +107,7 @@ func newSite(folder fs.FS, version string) (*site, error) {
 	for _, name := range sheets {
 		styles += string(s.files[name].plain)
 	}
-	page := strings.ReplaceAll(string(s.files["index.html"].plain), "{version}", version)
+	page := strings.ReplaceAll(string(s.files["index.html"].plain), "{version}", s.version)
 	s.files["index.html"] = newFile("index.html", []byte(page)).cached(cachePage)
 	s.files[restName] = newFile(restName, []byte(rest)).cached(immutable)
 	s.files["main.js"].joined = newFile("main.js", []byte(first))

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"testing"
+	"testing/fstest"
 )
 
 // get asks for a file; headers are pairs of a name and a value.
@@ -107,5 +108,25 @@ func TestVersionedAddressesAreCachedForAYear(t *testing.T) {
 	}
 	if cache, _ := serve("pages-"+embedded().version+".js", ""); cache != immutable {
 		t.Errorf("the second script is cached as %q", cache)
+	}
+}
+
+// Browsers cache a version for a year, so every change of the folder needs a new one.
+func TestTheVersionFollowsTheFolder(t *testing.T) {
+	versionWith := func(name, text string) string {
+		folder := modulesOf("", "index.html", "", "ui.css", "")
+		folder[name] = &fstest.MapFile{Data: []byte(text)}
+		s, err := newSite(folder)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s.version
+	}
+	version := versionWith("a.js", "1")
+	if again := versionWith("a.js", "1"); again != version {
+		t.Errorf("the same folder has the versions %s and %s", version, again)
+	}
+	if versionWith("a.js", "2") == version || versionWith("b.js", "1") == version {
+		t.Error("the version stays when a file is edited or renamed")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"net"
@@ -14,9 +15,14 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// claim tracks whether the other members accept this member's name. They do not at first, nor
-// after a restart at another address until the old address is considered failed, and never if
-// another member had the name first. Until they do, they silently ignore this member's updates.
+// ErrSameIncarnation is passed to [Config.Failed] if the member that has the name also has this incarnation, as when both
+// started within one second. If this one took the name over later, nobody could tell their attempts apart.
+var ErrSameIncarnation = errors.New("two members started with the same name and incarnation")
+
+// claim tracks whether the other members accept this member's name. The name is not accepted at
+// first, nor after a restart at another address until the old address is considered failed. It is
+// never accepted if another member had it first. Until it is accepted, the others silently ignore
+// this member's updates.
 //
 // It is memberlist's delegate for alive messages.
 type claim struct {
@@ -90,17 +96,17 @@ func (c *claim) unsettled() bool {
 	return !c.confirmed() || !c.disputedSince.IsZero()
 }
 
-// lost returns an error while another member has the name instead of this one.
-func (c *claim) lost() error {
+// lostError returns an error while another member has the name instead of this one.
+func (c *claim) lostError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.gaveUp && (c.confirmed() || c.disputedSince.IsZero()) {
 		return nil
 	}
-	return c.taken()
+	return c.takenError()
 }
 
-func (c *claim) taken() error {
+func (c *claim) takenError() error {
 	return fmt.Errorf("another member at %s has the name %q: names must be unique: "+
 		"give this member another node-name, or stop the other one", c.rival, c.name)
 }
@@ -119,7 +125,7 @@ func (c *claim) wait(ctx context.Context) error {
 	case <-accepted:
 		return nil
 	case <-ctx.Done():
-		return cmp.Or(c.lost(), fmt.Errorf("no other member has confirmed the name %q yet", c.name))
+		return cmp.Or(c.lostError(), fmt.Errorf("no other member has confirmed the name %q yet", c.name))
 	}
 }
 
@@ -137,14 +143,14 @@ func (c *claim) ask(f func()) (elsewhere, here bool) {
 
 // votes are the results of one round of queries.
 type votes struct {
-	elsewhere, here int  // members that know the name there, or here
+	elsewhere, here int  // members that know the name at another address, or at this one
 	answers         bool // a member with the name answers elsewhere
 }
 
-// settle evaluates a round. This member owns the name if more members know it here than
-// elsewhere, or on a tie if it is older. Otherwise it gives up permanently: soon if the other
-// address answers, else after limit, as that may be its own previous incarnation, not yet
-// considered failed.
+// settle evaluates a round. This member owns the name if more members know it here than elsewhere,
+// or on a tie if it is older. Otherwise it gives up permanently. If the other address answers, it
+// gives up soon. If not, it waits for limit, since that address may belong to its own previous
+// incarnation, which is not yet considered failed. With the same incarnation it gives up at once.
 func (c *claim) settle(v votes, incarnation uint64, limit time.Duration) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -173,9 +179,13 @@ func (c *claim) settle(v votes, incarnation uint64, limit time.Duration) error {
 	if c.confirmed() {
 		c.accepted = make(chan struct{})
 	}
+	if incarnation == c.rivalIncarnation {
+		c.gaveUp = true
+		return fmt.Errorf("%w: %w", ErrSameIncarnation, c.takenError())
+	}
 	if old || v.answers && time.Since(c.rivalAliveSince) > min(limit, shutdownGrace) {
 		c.gaveUp = true
-		return c.taken()
+		return c.takenError()
 	}
 	return nil
 }

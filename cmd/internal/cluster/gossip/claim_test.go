@@ -37,6 +37,8 @@ func TestNameOwnership(t *testing.T) {
 		"the rival was silent in between":               {4, []round{{0, there}, {shutdownGrace, silent}, {shutdownGrace, there}}, false, false},
 		"more know it there, where the rival is silent": {4, []round{{0, silent}, {limit, silent}}, false, false},
 		"for longer than the limit":                     {4, []round{{0, silent}, {limit + 1, silent}}, false, true},
+		"the silent rival has the same incarnation":     {5, []round{{0, silent}}, false, true},
+		"so has one that fewer know":                    {5, []round{{0, here}}, true, false},
 		"giving up is final":                            {4, []round{{0, silent}, {limit + 1, silent}, {0, here}}, false, true},
 		"it had the name, and lost it":                  {4, []round{{0, here}, {0, there}}, false, false},
 		"it lost the name, and has it again":            {4, []round{{0, there}, {shutdownGrace, here}}, true, false},
@@ -65,7 +67,7 @@ func TestNameOwnership(t *testing.T) {
 				t.Errorf("%s: it is disputed: %t", name, disputed)
 			}
 			hear(2) // a repeated report does not revoke the name
-			if lost := cl.lost(); (lost == nil) != c.mine {
+			if lost := cl.lostError(); (lost == nil) != c.mine {
 				t.Errorf("%s: lost() = %v", name, lost)
 			}
 		})
@@ -121,7 +123,7 @@ func TestUnanswered(t *testing.T) {
 		"unexpected EOF": errHungUp.Error(),
 		"no installed keys could decrypt the message":                errSecret.Error(),
 		"encryption is configured but remote state is not encrypted": errSecret.Error(),
-		"member s9 " + foreignServer:                                 errForeign.Error(),
+		"member s9 " + otherClusterPhrase:                            errForeign.Error(),
 		"something else":                                             "something else",
 	} {
 		if got := reason(errors.New(text)); got.Error() != want {

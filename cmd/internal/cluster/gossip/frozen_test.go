@@ -11,7 +11,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
 // frozen is the network of a member that can be suspended: its machine still accepts connections, and

@@ -20,7 +20,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
 // label marks every packet and stream, so that serf clusters of other programs are not joined
@@ -292,7 +292,7 @@ func (g *Gossip) Leave() {
 		return
 	}
 	g.forgetPeers()
-	if g.claim.lost() != nil {
+	if g.claim.lostError() != nil {
 		return // they would attribute it to the member that has the name
 	}
 	select { // a join that completes after the leave would revoke it
@@ -316,7 +316,7 @@ func (g *Gossip) Leave() {
 func (g *Gossip) AwaitName(ctx context.Context) error { return g.claim.wait(ctx) }
 
 // NameConflict returns an error while another member has this member's name.
-func (g *Gossip) NameConflict() error { return g.claim.lost() }
+func (g *Gossip) NameConflict() error { return g.claim.lostError() }
 
 // Remove makes the cluster forget a failed member immediately; it may still return. It fails for a
 // member that is alive, has left, or is unknown.

@@ -26,8 +26,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // A pending memberlist ping ends with its own timeout.

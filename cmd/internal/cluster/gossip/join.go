@@ -23,7 +23,7 @@ import (
 const (
 	firstRetry = 200 * time.Millisecond // after the first try: servers started together find each other quickly
 	askEvery   = time.Second            // until the others accept this member
-	maxAsked   = 7                      // members to ask for that
+	maxAsked   = 7                      // members to ask whether they accept it
 )
 
 // joinLoop keeps looking for other members: when this one is alone, and for missing ones in
@@ -40,7 +40,7 @@ func (g *Gossip) joinLoop() {
 		_, disputed := g.claim.other()
 		switch {
 		case disputed, !g.alone() && g.claim.unsettled():
-			g.contest()
+			g.verifyName()
 			if g.claim.unsettled() {
 				wait = askEvery
 			}
@@ -137,6 +137,16 @@ func (g *Gossip) exchange(address string) error {
 
 var errGone = errors.New("this member is leaving")
 
+// Parts of the errors of memberlist, which also turns those of package net into text.
+const (
+	wrongKeyPhrase   = "no installed keys could decrypt"
+	encryptionPhrase = "encryption is"
+	eofPhrase        = "EOF"
+	resetPhrase      = "connection reset by peer"
+)
+
+var netPhrases = []string{"connection refused", "i/o timeout", "no route to host", "network is unreachable"}
+
 // reason extracts the cause from an error of memberlist or the network.
 func reason(err error) error {
 	var list *multierror.Error
@@ -147,14 +157,14 @@ func reason(err error) error {
 	switch {
 	case isForeign(err):
 		return errForeign
-	case strings.Contains(text, "no installed keys could decrypt"), strings.Contains(text, "encryption is"):
+	case strings.Contains(text, wrongKeyPhrase), strings.Contains(text, encryptionPhrase):
 		return errSecret
-	case strings.HasSuffix(text, "EOF"), strings.HasSuffix(text, "connection reset by peer"):
+	case strings.HasSuffix(text, eofPhrase), strings.HasSuffix(text, resetPhrase):
 		return errHungUp
 	}
-	for _, known := range []string{"connection refused", "i/o timeout", "no route to host", "network is unreachable"} {
-		if strings.HasSuffix(text, known) {
-			return errors.New(known)
+	for _, netPhrase := range netPhrases {
+		if strings.HasSuffix(text, netPhrase) {
+			return errors.New(netPhrase)
 		}
 	}
 	return err
@@ -249,9 +259,9 @@ func (g *Gossip) resolve(target string, level slog.Level) []string {
 	return list
 }
 
-// contest asks other members whether this one owns its name, which also introduces it to them.
+// verifyName asks other members whether this one owns its name, which also introduces it to them.
 // It fails the member if another one has the name.
-func (g *Gossip) contest() {
+func (g *Gossip) verifyName() {
 	asked := g.others()
 	rand.Shuffle(len(asked), func(i, j int) { asked[i], asked[j] = asked[j], asked[i] })
 	asked = asked[:min(maxAsked, len(asked))]
@@ -313,7 +323,7 @@ func (g *Gossip) introduce(to []string) {
 func (g *Gossip) Introduce(to string) {
 	select {
 	case g.introductions <- to:
-	default: // enough are queued, and they pass it on
+	default: // enough introductions are queued, and those members pass the news on
 	}
 }
 
@@ -322,7 +332,7 @@ func (g *Gossip) introduceLoop() {
 	for {
 		select {
 		case name := <-g.introductions:
-			if info, known := g.Member(name); known && g.claim.lost() == nil {
+			if info, known := g.Member(name); known && g.claim.lostError() == nil {
 				_ = g.exchange(info.Address)
 			}
 		case <-g.ctx.Done():
@@ -357,7 +367,7 @@ func (g *Gossip) loadPeers() []string {
 	return list
 }
 
-// savePeers stores the addresses of the others. If all are gone, the last ones are kept.
+// savePeers stores the addresses of the others. If all other members are gone, the last stored addresses are kept.
 func (g *Gossip) savePeers(members []Info) {
 	var text bytes.Buffer
 	n := 0
@@ -394,7 +404,8 @@ func (g *Gossip) forgetPeers() {
 // exchanged when joining.
 type mergeGuard struct{ g *Gossip }
 
-const foreignServer = "is a server of another cluster"
+// otherClusterPhrase ends the error of mergeGuard, which memberlist returns only as text.
+const otherClusterPhrase = "is a server of another cluster"
 
 // errForeign is returned when joining another cluster.
 var errForeign = errors.New("it belongs to another cluster, and this server already has one with its own state: " +
@@ -407,14 +418,14 @@ func (k mergeGuard) NotifyMerge(members []*memberlist.Node) error {
 	for _, m := range members {
 		gone := m.State == memberlist.StateDead || m.State == memberlist.StateLeft || m.Name == k.g.cfg.Name
 		if of := tagsIn(m.Meta)[tagCluster]; own != "" && of != "" && of != own && !gone {
-			return errors.New(m.Name + " " + foreignServer)
+			return errors.New(m.Name + " " + otherClusterPhrase)
 		}
 	}
 	return nil
 }
 
 // isForeign reports whether mergeGuard caused a join to fail.
-func isForeign(err error) bool { return strings.Contains(err.Error(), foreignServer) }
+func isForeign(err error) bool { return strings.Contains(err.Error(), otherClusterPhrase) }
 
 // SetCluster sets the id of the cluster that this server's log belongs to. It will not join
 // any other. "" means none.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // A server that accepts its tags can also set every mark later, and can restart with its cluster id.

@@ -81,8 +81,8 @@ func older(update, known Info) bool {
 // unconfirmed reports whether the others have not accepted the member's name yet.
 func (i Info) unconfirmed() bool { return i.Internal[newTag] != "" && i.Status != actors.MemberLeft }
 
-// until returns a member's status while the next incarnation with its name is unconfirmed.
-func (i Info) until(next Info) Info {
+// whileUnconfirmed returns what is reported about a member while the next incarnation with its name is unconfirmed.
+func (i Info) whileUnconfirmed(next Info) Info {
 	if i.Status == actors.MemberAlive {
 		i.Status = next.Status
 	}
@@ -159,7 +159,7 @@ func (g *Gossip) adopt(list []serf.Member) {
 		switch {
 		case !self && info.unconfirmed():
 			if had {
-				members[m.Name] = known.until(info)
+				members[m.Name] = known.whileUnconfirmed(info)
 			}
 		case had && older(info, known):
 			members[m.Name] = known

@@ -254,8 +254,8 @@ func (t *tagSet) take(name string) bool {
 	return had
 }
 
-// apply sends the current tags to others, if they changed. It waits until at least one member
-// has them, at most for serf's BroadcastTimeout.
+// apply sends the current tags to others, if they changed. It waits until at least one member has
+// the tags, at most for serf's BroadcastTimeout.
 func (t *tagSet) apply(s *serf.Serf) error {
 	t.applying <- struct{}{}
 	defer func() { <-t.applying }()

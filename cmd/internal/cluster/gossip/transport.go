@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/lobby"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
 const (

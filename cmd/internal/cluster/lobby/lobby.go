@@ -1,5 +1,5 @@
 // Package lobby bounds the number of unauthenticated connections. A new connection is always
-// accepted, and evicts the oldest one from the address that has the most.
+// accepted. It evicts the oldest connection of the address that has the most.
 package lobby
 
 import (

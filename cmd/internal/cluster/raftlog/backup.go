@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -27,7 +27,7 @@ import (
 func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 	from, err := l.snapshot(ctx)
 	if err != nil {
-		return coded("back up the state", err)
+		return withCode("back up the state", err)
 	}
 	defer from.Close()
 	if _, err := io.Copy(w, from); err != nil {
@@ -76,7 +76,7 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 	}
 	started := false
 	end := func() {
-		l.seal(false)
+		l.refuseProposals(false)
 		l.replacing.Unlock()
 	}
 	defer func() {
@@ -89,7 +89,7 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 		return err
 	}
 	defer backup.Close()
-	l.seal(true) // a due time that fired from now on would fire again in the restored state
+	l.refuseProposals(true) // a due time that fired from now on would fire again in the restored state
 	if err := l.do(ctx, l.flush); err != nil {
 		return orrery.Errorf(orrery.Unavailable, "%s: %v", what, err)
 	}
@@ -106,7 +106,7 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 	snapshot.Close()
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, ID: "restore", Index: index, Term: term, Size: int64(raised.Len())}
 	started = true
-	err = l.do(ctx, func() error { // it may end after ctx
+	err = l.do(ctx, func() error { // the restore may end after ctx does
 		defer end()
 		if l.leaderTerm() != term { // another leader may have restored a state
 			return raft.ErrNotLeader
@@ -118,7 +118,7 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 	if l.leaderTerm() == 0 && l.raft.State() == raft.Leader {
 		l.stepDown()
 	}
-	return coded(what, err)
+	return withCode(what, err)
 }
 
 // PlanRestore returns what Restore would do now, and changes nothing. Its errors are those of Restore.
@@ -160,25 +160,25 @@ func (l *Log) readBackup(what string, r io.Reader) (backup *store.State, term ui
 func (l *Log) readCurrent(ctx context.Context, what string) (store.Raised, error) {
 	now, err := l.snapshot(ctx)
 	if err != nil {
-		return store.Raised{}, coded(what, err)
+		return store.Raised{}, withCode(what, err)
 	}
 	defer now.Close()
 	is, err := store.ReadReplaced(now)
 	return store.Raised{Above: is.Counters, Audit: is.Audit, Pauses: is.Pauses, Work: is.Work, Floor: time.Now()}, err
 }
 
-// seal makes Propose refuse all entries, or accept them again.
-func (l *Log) seal(yes bool) {
+// refuseProposals makes Propose refuse all entries, or accept them again.
+func (l *Log) refuseProposals(yes bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.sealed = yes
+	l.refusesProposals = yes
 }
 
 // flush waits until all proposals are decided.
 func (l *Log) flush() error {
 	for {
 		l.mu.Lock()
-		done := l.inFlight == 0 || !l.sealed
+		done := l.inFlight == 0 || !l.refusesProposals
 		l.mu.Unlock()
 		if done {
 			return nil
@@ -221,14 +221,14 @@ func (l *Log) recover(config *raft.Config) error {
 		return err
 	}
 	defer state.Close()
-	if l.first != nil { // RecoverCluster opens it itself
-		_ = l.first.Close()
+	if l.initialSnapshot != nil { // RecoverCluster opens it itself
+		_ = l.initialSnapshot.Close()
 	}
 	err = raft.RecoverCluster(config, recoveryFSM{l, state}, l.disk.cached, l.disk, l.snapshots, l.transport, peers)
 	if err != nil {
 		return fmt.Errorf("recover from %s: %w", path, err)
 	}
-	if l.first, err = l.snapshots.newest(); err != nil {
+	if l.initialSnapshot, err = l.snapshots.newest(); err != nil {
 		return err
 	}
 	if err := l.allowVoting(); err != nil {

@@ -39,7 +39,7 @@ type bootstrapRequest struct {
 	Founder string            `json:"founder"`
 	Servers []bootstrapServer `json:"servers,omitempty"`
 	Agrees  bool              `json:"agrees,omitempty"` // the reply is binding; otherwise this is a dry run
-	Holds   bool              `json:"holds,omitempty"`  // asks the founder instead whether it still stands by that cluster
+	Holds   bool              `json:"holds,omitempty"`  // instead, asks the founder whether it is still bootstrapping that cluster
 }
 
 // bootstrapServer is a server on a founder's list.

@@ -73,7 +73,7 @@ func (l *Log) StartIndex() (index uint64, known bool) {
 }
 
 // Raft trusts a voter to remember what it has stored. A server that starts without a log may have lost
-// one, and its vote could elect a leader that lacks committed entries. So it abstains until it has caught
+// it, and its vote could elect a leader that lacks committed entries. So it abstains until it has caught
 // up with a leader, or agrees to bootstrap a new cluster.
 //
 // There is one exception. If all servers that do have a log vote for a candidate, no better log exists. The
@@ -81,9 +81,14 @@ func (l *Log) StartIndex() (index uint64, known bool) {
 // never survive the loss of a disk.
 
 // Replies of a server that abstains. Candidates of all releases match them by their text.
+const (
+	catchingUpPhrase = "started without a log, and votes once it has caught up"
+	unwritablePhrase = "cannot write to its log"
+)
+
 var (
-	errCatchingUp = errors.New("started without a log, and votes once it has caught up")
-	errUnwritable = errors.New("cannot write to its log")
+	errCatchingUp = errors.New(catchingUpPhrase)
+	errUnwritable = errors.New(unwritablePhrase)
 )
 
 // Keys in raft's own storage.
@@ -107,10 +112,10 @@ func (l *Log) loadBehind() error {
 		return err
 	}
 	l.mustCatchUp.Store(true)
-	if err := l.disk.SetUint64(behindKey, 1); err != nil || l.first == nil {
+	if err := l.disk.SetUint64(behindKey, 1); err != nil || l.initialSnapshot == nil {
 		return err
 	}
-	return l.disk.SetUint64(termKey, l.first.meta.Term) // only a snapshot is left: terms must not go back
+	return l.disk.SetUint64(termKey, l.initialSnapshot.meta.Term) // only a snapshot is left: terms must not go back
 }
 
 // storedUint64 returns a number from raft's stable store, or 0 if there is none.
@@ -122,8 +127,11 @@ func (l *Log) storedUint64(key []byte) (uint64, error) {
 	return n, err
 }
 
+// notFoundPhrase is the error that raft's stores return for a missing key.
+const notFoundPhrase = "not found"
+
 // isNotFound recognizes a missing key by the error's text, as raft does.
-func isNotFound(err error) bool { return err != nil && err.Error() == "not found" }
+func isNotFound(err error) bool { return err != nil && err.Error() == notFoundPhrase }
 
 // catchingUp reports whether this server may lack entries that it acknowledged before a restart.
 func (l *Log) catchingUp() bool { return l.mustCatchUp.Load() && !l.CaughtUp() }
@@ -186,10 +194,12 @@ func (l *Log) requestVote(id raft.ServerID, term uint64, address []byte, ask fun
 	}
 	granted, err = ask(address)
 	b := ballot{term: term, at: time.Now(), granted: granted && err == nil}
-	for _, why := range []error{errCatchingUp, errUnwritable} {
-		if err != nil && strings.HasPrefix(err.Error(), why.Error()) {
-			b.abstains = why
-		}
+	switch {
+	case err == nil:
+	case strings.HasPrefix(err.Error(), catchingUpPhrase):
+		b.abstains = errCatchingUp
+	case strings.HasPrefix(err.Error(), unwritablePhrase):
+		b.abstains = errUnwritable
 	}
 	l.mu.Lock()
 	maps.DeleteFunc(l.ballots, func(_ raft.ServerID, b ballot) bool { return time.Since(b.at) > l.ballotTTL() })

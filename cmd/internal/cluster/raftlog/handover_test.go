@@ -1,7 +1,9 @@
 package raftlog
 
 import (
+	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,22 +25,95 @@ func TestStuckLeaderStepsDown(t *testing.T) {
 // A transfer to a silent server blocks the leader's proposals for at most one election timeout.
 func TestTransferToASilentServer(t *testing.T) {
 	t.Parallel()
-	c, b := begin(t, 3, 3, false, nil)
+	const slower = 3 // so that a stall of the machine is short against the timeouts
+	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.Multiplier = slower })
 	b.write("before")
-	lead := b.leader()
-	successor := (lead + 1) % 3
-	l, term := c.servers[lead].log, b.all[lead].term
-	c.setCut(lead, successor, true)
-	l.raft.LeadershipTransferToServer(raft.ServerID(c.servers[successor].name), raft.ServerAddress(c.servers[successor].address))
-	began := time.Now()
-	for seq := uint64(1); !b.all[lead].has("after"); seq++ {
-		l.Propose(seq, term, []byte("after"))
-		c.until(50*time.Millisecond, func() bool { return b.all[lead].has("after") })
-		if b.all[lead].term != term {
-			t.Skip("the machine was too busy: the leader has changed")
+	// A term that ends says nothing about the transfer, so the next leader starts one.
+	for end := time.Now().Add(patience); time.Now().Before(end); {
+		lead := b.leader()
+		successor := (lead + 1) % 3
+		l, term := c.servers[lead].log, b.all[lead].term
+		entry := fmt.Sprint("in term ", term)
+		taken := func() bool { return b.all[lead].has(entry) }
+		c.setCut(lead, successor, true)
+		l.raft.LeadershipTransferToServer(raft.ServerID(c.servers[successor].name), raft.ServerAddress(c.servers[successor].address))
+		began := time.Now()
+		for seq := uint64(1); b.all[lead].term == term; seq++ {
+			if taken() {
+				return
+			}
+			if time.Since(began) > slower*(rpcTimeout-time.Second) {
+				t.Fatalf("the leader takes no entry for %v", time.Since(began))
+			}
+			l.Propose(seq, term, []byte(entry))
+			c.until(50*time.Millisecond, taken)
 		}
-		if time.Since(began) > rpcTimeout-time.Second {
-			t.Fatalf("the leader takes no entry for %v", time.Since(began))
+		c.setCut(lead, successor, false)
+	}
+	t.Fatal("no leader keeps its term during a transfer")
+}
+
+// slowDisk is a storage whose writes take longer while it is slow.
+type slowDisk struct {
+	logFile
+	slow *atomic.Bool
+}
+
+func (d slowDisk) StoreLogs(entries []*raft.Log) error {
+	if d.slow.Load() {
+		time.Sleep(4 * slowWrite)
+	}
+	return d.logFile.StoreLogs(entries)
+}
+
+// withDisks returns three servers that s1 leads, and that hold no election by themselves. A switch for each server
+// breaks the disk that wrap returns.
+func withDisks(t *testing.T, wrap func(logFile, *atomic.Bool) logFile) (*cluster, *books, map[string]*atomic.Bool) {
+	broken := map[string]*atomic.Bool{"s1": {}, "s2": {}, "s3": {}}
+	c, b := begin(t, 3, 3, false, func(cfg *Config) {
+		cfg.tune = func(rc *raft.Config) {
+			rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = time.Hour, time.Hour, time.Hour
 		}
+		disk := newStorage(wrap(memory{raft.NewInmemStore()}, broken[cfg.Self]), &memorySnapshots{})
+		cfg.disk = func() (storage, error) { return disk, nil }
+	})
+	c.servers[0].elect()
+	b.write("before")
+	return c, b, broken
+}
+
+func TestALeaderWithABadDiskHandsOver(t *testing.T) {
+	t.Parallel()
+	for name, wrap := range map[string]func(logFile, *atomic.Bool) logFile{
+		"slow": func(f logFile, on *atomic.Bool) logFile { return slowDisk{f, on} },
+		"full": func(f logFile, on *atomic.Bool) logFile { return fullDisk{f, on} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, b, broken := withDisks(t, wrap)
+			broken["s1"].Store(true)
+			term, seq := b.all[0].term, uint64(0)
+			c.reaches("that another server leads", func() bool {
+				if seq == 0 || b.all[0].has(fmt.Sprint("entry ", seq)) {
+					seq++
+					c.servers[0].log.Propose(seq, term, fmt.Append(nil, "entry ", seq))
+				}
+				return b.all[1].term != 0 || b.all[2].term != 0
+			})
+		})
+	}
+}
+
+func TestALeaderStaysIfAFollowersDiskIsSlowToo(t *testing.T) {
+	t.Parallel()
+	_, b, slow := withDisks(t, func(f logFile, on *atomic.Bool) logFile { return slowDisk{f, on} })
+	term := b.all[0].term
+	slow["s1"].Store(true)
+	slow["s2"].Store(true)
+	for i := range slowWrites + 2 {
+		b.write(fmt.Sprint("entry ", i))
+	}
+	if b.all[0].term != term {
+		t.Errorf("s1 no longer leads in term %d", term)
 	}
 }

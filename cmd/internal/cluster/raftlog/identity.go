@@ -20,7 +20,7 @@ import (
 // rejects RPCs from other clusters.
 //
 // A server belongs to the cluster that it agreed to bootstrap or that admitted it. It can still
-// switch to another one until its own commits an entry.
+// switch to another cluster until its own cluster commits an entry.
 type identity struct {
 	Cluster   string `json:"cluster,omitzero"`   // "": none yet, or bootstrapped by an earlier release
 	Founder   string `json:"founder,omitzero"`   // the server that bootstraps it, until the first commit
@@ -45,7 +45,7 @@ func (l *Log) loadIdentity() error {
 			return fmt.Errorf("read the cluster id: %w", err)
 		}
 	} else {
-		is.Committed = l.first != nil || !l.blank() // the log of an earlier release
+		is.Committed = l.initialSnapshot != nil || !l.isBlank() // the log of an earlier release
 	}
 	l.ids.Store(&is)
 	return nil
@@ -78,8 +78,8 @@ func (l *Log) updateIdentity(change func(*identity) error) error {
 	return err
 }
 
-// blank reports whether the log has at most its first entry, which only names servers.
-func (l *Log) blank() bool {
+// isBlank reports whether the log has at most its first entry, which only names servers.
+func (l *Log) isBlank() bool {
 	last, err := l.disk.LastIndex()
 	return err == nil && last <= 1
 }
@@ -156,9 +156,9 @@ func (l *Log) admit(rpc raft.RPC) error {
 	switch {
 	case cluster == "" || cluster == is.Cluster || is.Cluster == "" && is.Committed:
 		return nil
-	case is.Committed || is.Cluster != "" && !committed || !l.blank():
+	case is.Committed || is.Cluster != "" && !committed || !l.isBlank():
 		return errForeign
-	case !binds(rpc):
+	case !appendsOrVotes(rpc):
 		return nil
 	}
 	return l.updateIdentity(func(now *identity) error {
@@ -173,8 +173,8 @@ func (l *Log) admit(rpc raft.RPC) error {
 	})
 }
 
-// binds reports whether an RPC appends to the log or asks for a vote.
-func binds(rpc raft.RPC) bool {
+// appendsOrVotes reports whether an RPC appends to the log or asks for a vote.
+func appendsOrVotes(rpc raft.RPC) bool {
 	switch m := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		return len(m.Entries) > 0
@@ -195,11 +195,11 @@ func reject(rpc raft.RPC, err error) {
 // barrierBytes is the length of the random part of a leader's barrier. The proposed cluster id follows.
 const barrierBytes = 16
 
-// learner wraps the state machine to learn the cluster id before entries are delivered.
-type learner struct{ machine }
+// clusterIDLearner wraps the state machine to learn the cluster id before entries are delivered.
+type clusterIDLearner struct{ machine }
 
 // ApplyBatch implements [raft.BatchingFSM].
-func (m learner) ApplyBatch(entries []*raft.Log) []any {
+func (m clusterIDLearner) ApplyBatch(entries []*raft.Log) []any {
 	for _, e := range entries {
 		m.l.learn(e)
 	}

@@ -37,11 +37,12 @@ func (l *Log) leadershipChanged(yes bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.barrier, l.unanswered = nil, make(map[raft.ServerID]time.Time)
+	clear(l.appendTook)
 	if !yes || l.term != l.raft.CurrentTerm() {
 		l.loseLeadership()
 	}
 	if yes && l.term == 0 {
-		barrier := make([]byte, barrierBytes) // not 8, which would be a term
+		barrier := make([]byte, barrierBytes) // a length of 8 would be taken for a term
 		_, _ = rand.Read(barrier)             // never fails
 		barrier = append(barrier, cmp.Or(l.id().Cluster, l.cfg.Cluster, newID())...)
 		l.barrier = barrier
@@ -167,11 +168,14 @@ func (l *Log) entriesSent(id raft.ServerID, at time.Time) {
 func (l *Log) entriesAcked(id raft.ServerID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.unanswered, id)
+	if since, waits := l.unanswered[id]; waits {
+		l.appendTook[id] = time.Since(since)
+		delete(l.unanswered, id)
+	}
 }
 
-// stuck reports whether a majority has accepted no entries for stuckAfter. If so, this server
-// sits out the next elections, which it would win with the longest log.
+// stuck reports whether a majority has accepted no entries for stuckAfter. If so, this server does
+// not stand in the next elections, which it would win with the longest log.
 func (l *Log) stuck() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -191,8 +195,8 @@ func (l *Log) stuck() bool {
 	return true
 }
 
-// sitsOut reports whether this server was recently stuck as the leader.
-func (l *Log) sitsOut() bool {
+// wasStuck reports whether this server was recently stuck as the leader.
+func (l *Log) wasStuck() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Now().Before(l.sitOutUntil)

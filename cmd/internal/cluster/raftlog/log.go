@@ -5,12 +5,12 @@
 //
 // # What it adds to hashicorp/raft
 //
-// Indexes have no gaps: raft's own entries are delivered as empty ones. So are entries that
-// were committed in another term than they were proposed in, as the port requires. Leadership
-// is announced when a barrier of this server is committed, in order with the entries. A quorum
-// check only counts answers to messages sent after it began; raft's VerifyLeader also accepts
-// older answers, which a leader that was suspended finds in its sockets. A server that cannot
-// write, or started without a log and has not caught up, does not count toward the quorum.
+// Indexes have no gaps: raft's own entries are delivered as empty entries. So are entries that were
+// committed in another term than they were proposed in, as the port requires. Leadership is
+// announced when a barrier of this server is committed, in order with the entries. A quorum check
+// only counts answers to messages sent after it began; raft's VerifyLeader also accepts older
+// answers, which a leader that was suspended finds in its sockets. A server that cannot write, or
+// started without a log and has not caught up, does not count toward the quorum.
 //
 // # When the quorum is lost
 //
@@ -105,21 +105,22 @@ const (
 // Log is a server's replicated log, from Open to Close. It implements [store.Log] and is safe
 // for concurrent use.
 type Log struct {
-	cfg       Config
-	log       *slog.Logger
-	disk      storage
-	snapshots snapshotStore
-	transport *transport
-	raft      *raft.Raft
-	observed  chan raft.Observation
-	first     *snapshotReader // the initial snapshot; nil: none
-	wal       *walFile        // below disk; nil: in memory
+	cfg             Config
+	log             *slog.Logger
+	disk            storage
+	snapshots       snapshotStore
+	transport       *transport
+	raft            *raft.Raft
+	observed        chan raft.Observation
+	initialSnapshot *snapshotReader // the initial snapshot; nil: none
+	wal             *walFile        // below disk; nil: in memory
 
-	deleted     atomic.Bool // see CheckFiles
-	failedWrite atomic.Pointer[failedWrite]
-	mustCatchUp atomic.Bool // the value of behindKey
-	withheld    atomic.Bool // see WithholdState
-	rebuilding  atomic.Bool // no snapshots are taken
+	deleted        atomic.Bool // see CheckFiles
+	failedWrite    atomic.Pointer[failedWrite]
+	slowWrites     atomic.Int64 // in a row
+	mustCatchUp    atomic.Bool  // the value of behindKey
+	withholdsState atomic.Bool  // see WithholdState
+	rebuilding     atomic.Bool  // no snapshots are taken
 
 	delivering sync.Mutex // held by raft's calls of the state machine, and by Rebuild in their place
 
@@ -132,6 +133,7 @@ type Log struct {
 	proposals chan proposal
 	heartbeat chan struct{} // a quorum check waits for answers
 	changed   chan struct{} // Reconcile was called
+	badWrites chan badWrite
 
 	mu        sync.Mutex
 	closed    bool
@@ -146,17 +148,18 @@ type Log struct {
 	observedLeader store.LeaderChanged // the last other server that acted as leader
 	catchUp        catchUp
 	answers        map[raft.ServerID]answer
-	unanswered     map[raft.ServerID]time.Time // when the oldest unacknowledged entries were sent
+	unanswered     map[raft.ServerID]time.Time     // when the oldest unacknowledged entries were sent
+	appendTook     map[raft.ServerID]time.Duration // how long the latest acknowledged ones took
 	ballots        map[raft.ServerID]ballot
 	sitOutUntil    time.Time // see stuck
 	checks         []check   // oldest first
 
-	lastID     uint64 // of snapshots taken and restored
-	taking     *pendingSnapshot
-	unreleased int // snapshots that raft is still writing
-	restoring  *pendingRestore
-	replacing  sync.Mutex // held by Restore
-	sealed     bool       // Restore is replacing the state: proposals are refused
+	lastID           uint64 // of snapshots taken and restored
+	taking           *pendingSnapshot
+	openSnapshots    int // snapshots that raft is still writing
+	restoring        *pendingRestore
+	replacing        sync.Mutex // held by Restore
+	refusesProposals bool       // Restore is replacing the state: proposals are refused
 
 	servers      []Server // according to gossip
 	bootstrapErr error    // what BootstrapError returns
@@ -185,6 +188,8 @@ func Open(cfg Config) (*Log, error) {
 		proposals:  make(chan proposal, maxInFlight),
 		heartbeat:  make(chan struct{}, 1),
 		changed:    make(chan struct{}, 1),
+		badWrites:  make(chan badWrite, 1),
+		appendTook: map[raft.ServerID]time.Duration{},
 		answers:    map[raft.ServerID]answer{},
 		unanswered: map[raft.ServerID]time.Time{},
 		ballots:    map[raft.ServerID]ballot{},
@@ -209,8 +214,8 @@ func (l *Log) open() (err error) {
 	}
 	defer func() {
 		if err != nil {
-			if l.first != nil {
-				_ = l.first.Close()
+			if l.initialSnapshot != nil {
+				_ = l.initialSnapshot.Close()
 			}
 			_ = l.disk.Close()
 		}
@@ -220,8 +225,8 @@ func (l *Log) open() (err error) {
 	if l.cfg.Watch != nil {
 		l.disk = watched(l.disk, l.cfg.Watch)
 	}
-	l.disk = newStorage(guarded{l.disk.logFile, l}, l.disk.snapshots)
-	if l.first, err = l.snapshots.newest(); err != nil {
+	l.disk = newStorage(guardedLog{l.disk.logFile, l}, l.disk.snapshots)
+	if l.initialSnapshot, err = l.snapshots.newest(); err != nil {
 		return err
 	}
 	if err := l.loadIdentity(); err != nil {
@@ -264,7 +269,7 @@ func (l *Log) openRaft(config *raft.Config) (err error) {
 			err = fmt.Errorf("the log cannot be read: %v; empty %s to get the state from the other servers", damage, l.cfg.Dir)
 		}
 	}()
-	l.raft, err = raft.NewRaft(config, learner{machine{l}}, l.disk.cached, termStore{l.disk, l}, l.snapshots, l.transport)
+	l.raft, err = raft.NewRaft(config, clusterIDLearner{machine{l}}, l.disk.cached, termStore{l.disk, l}, l.snapshots, l.transport)
 	return err
 }
 
@@ -308,6 +313,7 @@ func raftConfig(cfg Config) *raft.Config {
 func (l *Log) Start() {
 	l.all.Go(l.restoreInitial)
 	l.all.Go(l.watchLeadership)
+	l.all.Go(l.watchWrites)
 	l.all.Go(l.submit)
 	l.all.Go(l.sendHeartbeats)
 	l.all.Go(l.reconcileLoop)
@@ -332,8 +338,8 @@ func (l *Log) Close() error {
 	}
 	l.all.Wait()
 	l.noteCaughtUp()
-	if l.first != nil {
-		_ = l.first.Close() // possibly the second time, if it was read
+	if l.initialSnapshot != nil {
+		_ = l.initialSnapshot.Close() // possibly the second time, if it was read
 	}
 	if err := l.disk.Close(); err != nil {
 		return fmt.Errorf("close the raft log: %w", err)
@@ -388,7 +394,7 @@ func (l *Log) sleep(d time.Duration) bool {
 func (l *Log) Propose(seq, term uint64, entry []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if term == 0 || term != l.term || l.inFlight == maxInFlight || l.sealed {
+	if term == 0 || term != l.term || l.inFlight == maxInFlight || l.refusesProposals {
 		l.deliver(actors.ProposerName, store.ProposalFailed{Seq: seq})
 		return
 	}

@@ -143,7 +143,7 @@ type pendingRestore struct {
 
 // restoreInitial delivers the initial state to the Store.
 func (l *Log) restoreInitial() {
-	if v := l.first; v != nil {
+	if v := l.initialSnapshot; v != nil {
 		err := l.restore(v, v)
 		_ = v.Close()
 		if l.ctx.Err() != nil {
@@ -228,7 +228,7 @@ func (l *Log) takeSnapshot() (raft.FSMSnapshot, error) {
 	l.lastID++
 	t := &pendingSnapshot{l: l, id: l.lastID, index: l.delivered, chunks: make(chan snapshotChunk, 1), gone: make(chan struct{}), requested: true}
 	l.taking = t
-	l.unreleased++
+	l.openSnapshots++
 	l.notifyWatch(SnapshotBegun, l.raft.CurrentTerm(), t.index)
 	l.deliver(actors.StoreName, store.SnapshotWanted{ID: t.id})
 	return t, nil
@@ -304,7 +304,7 @@ func (t *pendingSnapshot) Release() {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	t.dropped = true
-	t.l.unreleased--
+	t.l.openSnapshots--
 	t.requestNext()
 }
 

@@ -26,12 +26,12 @@ var (
 
 // WithholdState stops or resumes the sending of snapshots to other servers, which would spread a
 // state that has diverged.
-func (l *Log) WithholdState(yes bool) { l.withheld.Store(yes) }
+func (l *Log) WithholdState(yes bool) { l.withholdsState.Store(yes) }
 
 // SendState writes a current snapshot for another server's [Log.Rebuild]: a line of JSON with raft's
 // description, and the state.
 func (l *Log) SendState(ctx context.Context, w io.Writer) error {
-	if l.withheld.Load() {
+	if l.withholdsState.Load() {
 		return errWithheld
 	}
 	from, err := l.snapshot(ctx)
@@ -57,7 +57,7 @@ func (l *Log) Rebuild(ctx context.Context, fetch func() (io.ReadCloser, error)) 
 		return errRebuilding
 	}
 	defer l.rebuilding.Store(false)
-	if err := l.await(ctx, l.writesNoSnapshot); err != nil { // one of the old state might become the newest
+	if err := l.await(ctx, l.writesNoSnapshot); err != nil { // a snapshot of the old state might become the newest
 		return fmt.Errorf("wait for a snapshot to be written: %w", err)
 	}
 	from, err := fetch()
@@ -112,11 +112,11 @@ func (l *Log) await(ctx context.Context, done func() bool) error {
 }
 
 func (l *Log) writesNoSnapshot() bool {
-	l.delivering.Lock() // one may be about to begin
+	l.delivering.Lock() // a snapshot may be about to begin
 	defer l.delivering.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.unreleased == 0
+	return l.openSnapshots == 0
 }
 
 func (l *Log) lastDelivered() uint64 {
@@ -158,7 +158,7 @@ func (l *Log) adopt(meta raft.SnapshotMeta, sink raft.SnapshotSink) error {
 	return nil
 }
 
-// checkContinues returns nil if this server's log continues from a snapshot, and has none that is newer.
+// checkContinues returns nil if this server's log continues from a snapshot, and the server has no newer snapshot.
 func (l *Log) checkContinues(meta raft.SnapshotMeta) error {
 	all, err := l.snapshots.List()
 	if err != nil {

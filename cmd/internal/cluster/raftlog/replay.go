@@ -39,7 +39,7 @@ func ReadLog(dir string, each func(store.Committed)) (err error) {
 // does after a backup; otherwise there are none. Call it before Start.
 func (l *Log) DroppedBeforeSnapshot() ([]*orrerypb.DroppedWrite, error) {
 	first, err := l.disk.FirstIndex()
-	if err != nil || first != 1 || l.first == nil {
+	if err != nil || first != 1 || l.initialSnapshot == nil {
 		return nil, err
 	}
 	state, err := store.Open()
@@ -47,7 +47,7 @@ func (l *Log) DroppedBeforeSnapshot() ([]*orrerypb.DroppedWrite, error) {
 		return nil, err
 	}
 	defer state.Close()
-	for state.Index() < l.first.meta.Index {
+	for state.Index() < l.initialSnapshot.meta.Index {
 		if !state.MayDropWrites() {
 			return nil, nil
 		}
@@ -65,12 +65,12 @@ func (l *Log) DroppedBeforeSnapshot() ([]*orrerypb.DroppedWrite, error) {
 		return nil, nil
 	}
 	dropped, hash := state.DroppedWrites(), state.Hash()
-	_, from, err := l.snapshots.Open(l.first.meta.ID)
+	_, from, err := l.snapshots.Open(l.initialSnapshot.meta.ID)
 	if err != nil {
 		return nil, err
 	}
 	defer from.Close()
-	if err := state.Restore(from); err != nil || state.Hash() != hash { // this server has lived with another state
+	if err := state.Restore(from); err != nil || state.Hash() != hash { // this server has been running on another state
 		return nil, err
 	}
 	return dropped, nil

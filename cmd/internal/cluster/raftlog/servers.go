@@ -263,13 +263,13 @@ func (l *Log) RemovePeer(ctx context.Context, id string) error {
 	if slices.Equal(l.Servers(), []string{id}) {
 		return orrery.Invalidf("remove raft server %q: it is the only voter", id)
 	}
-	return coded("remove raft server "+id, l.do(ctx, func() error {
+	return withCode("remove raft server "+id, l.do(ctx, func() error {
 		return l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout).Error()
 	}))
 }
 
-// coded adds codes to raft's errors.
-func coded(what string, err error) error {
+// withCode adds codes to raft's errors.
+func withCode(what string, err error) error {
 	code := orrery.Unavailable
 	switch {
 	case err == nil:
@@ -332,7 +332,7 @@ func (r *removals) update(members []raft.Server, known []Server, answers map[raf
 	for name, incarnation := range r.members {
 		if _, is := now[name]; !is {
 			delete(answers, raft.ServerID(name))
-			r.barred[name] = incarnation // not the current one: it may have restarted since
+			r.barred[name] = incarnation // the incarnation at the last check: the server may have restarted since
 		}
 	}
 	r.members = now

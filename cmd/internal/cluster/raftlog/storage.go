@@ -227,21 +227,25 @@ func (l *Log) CheckFiles() {
 	}
 }
 
-// guarded is the log as raft writes it, below the cache, which would hide the causes of errors.
-type guarded struct {
+// guardedLog is the log as raft writes it, below the cache, which would hide the causes of errors.
+type guardedLog struct {
 	logFile
 	l *Log
 }
 
 // StoreLog implements [raft.LogStore].
-func (g guarded) StoreLog(e *raft.Log) error { return g.StoreLogs([]*raft.Log{e}) }
+func (g guardedLog) StoreLog(e *raft.Log) error { return g.StoreLogs([]*raft.Log{e}) }
 
 // StoreLogs implements [raft.LogStore].
-func (g guarded) StoreLogs(entries []*raft.Log) error {
+func (g guardedLog) StoreLogs(entries []*raft.Log) error {
 	if g.l.deleted.Load() {
 		return errDeleted
 	}
+	began := time.Now()
 	err := g.logFile.StoreLogs(entries)
+	if len(entries) > 0 {
+		g.l.wrote(entries[0].Term, time.Since(began), err)
+	}
 	if err != nil {
 		w := &failedWrite{err: err, at: time.Now()}
 		for _, e := range entries {
@@ -253,7 +257,7 @@ func (g guarded) StoreLogs(entries []*raft.Log) error {
 }
 
 // IsMonotonic implements [raft.MonotonicLogStore], as the store below does.
-func (g guarded) IsMonotonic() bool {
+func (g guardedLog) IsMonotonic() bool {
 	m, ok := g.logFile.(raft.MonotonicLogStore)
 	return ok && m.IsMonotonic()
 }

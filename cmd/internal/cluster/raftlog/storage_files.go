@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/durable"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
 )
 
 // segmentFS is raft-wal's file system, with the syncs of package durable. They are cheaper, and in the

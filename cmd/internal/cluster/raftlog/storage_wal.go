@@ -54,7 +54,7 @@ func openFile(dir string, logger hclog.Logger) (file logFile, err error) {
 	}
 	w, err := wal.Open(dir,
 		wal.WithLogger(logger), wal.WithSegmentSize(segmentBytes),
-		wal.WithSegmentFiler(filer{segment.NewFiler(dir, segmentFS{fs.New()}), r}))
+		wal.WithSegmentFiler(segmentFiler{segment.NewFiler(dir, segmentFS{fs.New()}), r}))
 	if err != nil {
 		return nil, err
 	}
@@ -112,13 +112,13 @@ func (f *walFile) DeleteRange(from, to uint64) error {
 	return f.WAL.DeleteRange(from, to)
 }
 
-// filer creates segments from the reserve.
-type filer struct {
+// segmentFiler creates segments from the reserve.
+type segmentFiler struct {
 	types.SegmentFiler
 	reserve *reserve
 }
 
-func (f filer) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
+func (f segmentFiler) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
 	f.reserve.release()
 	return f.SegmentFiler.Create(info)
 }

@@ -126,7 +126,7 @@ func (w *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err != nil && !isHeartbeat(args) {
 		w.awaitReturn(id, args.Term)
 	}
-	if err == nil && len(args.Entries) > 0 && (resp.Success || resp.NoRetryBackoff) { // or it lacks earlier ones
+	if err == nil && len(args.Entries) > 0 && (resp.Success || resp.NoRetryBackoff) { // the follower accepted them, or lacks earlier entries
 		w.l.entriesAcked(id)
 	}
 	if err == nil && resp.Term == args.Term {
@@ -137,7 +137,7 @@ func (w *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 
 // RequestPreVote implements [raft.WithPreVote].
 func (w *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) (err error) {
-	if w.l.sitsOut() {
+	if w.l.wasStuck() {
 		return errStuck
 	}
 	resp.Granted, err = w.l.requestVote(id, args.Term, args.Addr, func(address []byte) (bool, error) {
@@ -162,7 +162,7 @@ func (w *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 
 // InstallSnapshot implements [raft.Transport].
 func (w *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	if w.l.withheld.Load() {
+	if w.l.withholdsState.Load() {
 		return errWithheld
 	}
 	err := w.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
@@ -261,10 +261,10 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return len(args.Entries) == 0 && args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0
 }
 
-// awaitReturn holds back a failed call to a server until that answers a heartbeat, is removed, or
-// the term's leadership ends. Raft doubles its pause after each such failure, up to 10 s, and
-// heartbeats do not shorten it. A server that returned would get no entries for that long, and
-// nothing would be committed if the majority needed it.
+// awaitReturn holds back a failed call to a server until the server answers a heartbeat, is
+// removed, or the term's leadership ends. Raft doubles its pause after each such failure, up to 10
+// s, and heartbeats do not shorten it. A server that returned would get no entries for that long,
+// and nothing would be committed if the majority needed it.
 func (w *transport) awaitReturn(id raft.ServerID, term uint64) {
 	failed, r := time.Now(), w.raft.Load()
 	for r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && !w.l.answeredSince(id, failed) &&

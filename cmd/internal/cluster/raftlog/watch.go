@@ -24,7 +24,7 @@ const (
 	BecameCandidate   RaftEvent = "candidate" // it asks for votes or pre-votes; the term is that of the candidacy
 	BecameLeader      RaftEvent = "leader"
 	BecameFollower    RaftEvent = "follower"  // the term is that of its leadership or candidacy
-	SnapshotBegun     RaftEvent = "snapshot"  // of the state at the index in the text; so are the following
+	SnapshotBegun     RaftEvent = "snapshot"  // of the state at the index in the text; likewise the next three
 	SnapshotTaken     RaftEvent = "taken"     // it was written
 	SnapshotInstalled RaftEvent = "installed" // from another server or an operator
 	SnapshotRestored  RaftEvent = "restored"  // the initial state of the log when the server started

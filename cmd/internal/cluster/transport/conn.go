@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 )
 
 // The purpose of a connection. TLS negotiates it by ALPN; without TLS it is in the greeting.
@@ -363,8 +363,8 @@ func (t *Transport) sameClusterOnly(handler http.Handler) http.Handler {
 	})
 }
 
-// ErrOver matches the error of a member that refuses this one because it knows a later
-// incarnation. Only a restart ends that.
+// ErrOver matches the error of a member that refuses this one because it knows a later incarnation
+// of it. Only a restart ends the refusal.
 var ErrOver = errors.New("it must be restarted")
 
 // refusal is why a member refuses this one.

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )

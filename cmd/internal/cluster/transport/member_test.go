@@ -13,9 +13,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 

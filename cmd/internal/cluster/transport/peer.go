@@ -37,8 +37,8 @@ const (
 	// interval.
 	idleAfter = 5 * time.Minute
 
-	// minBackoff and maxBackoff bound the pause between attempts to connect. The last is short,
-	// so that a restarted leader is reached soon.
+	// minBackoff and maxBackoff bound the pause between attempts to connect. maxBackoff is short, so
+	// that a restarted leader is reached soon.
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = time.Second
 )
@@ -225,10 +225,13 @@ func (p *peer) run() {
 	}
 }
 
+// dialingPhrase precedes the cause in gRPC's error for a failed connection.
+const dialingPhrase = "Error while dialing: "
+
 // dialCause returns the cause of a failed connection without gRPC's wrapping.
 func dialCause(err error) string {
 	text := status.Convert(err).Message()
-	if _, why, ok := strings.Cut(text, "Error while dialing: "); ok {
+	if _, why, ok := strings.Cut(text, dialingPhrase); ok {
 		text = strings.ReplaceAll(strings.TrimSuffix(why, `"`), `\"`, `"`)
 	}
 	return text
@@ -342,7 +345,7 @@ type stream struct {
 	watchdog    *time.Timer // cancels if a frame is not accepted
 
 	ended chan struct{} // closed when the other side ended the stream
-	err   error         // the reason; read it only after that
+	err   error         // the reason; valid once ended is closed
 }
 
 // connect opens a stream to the member's current incarnation.

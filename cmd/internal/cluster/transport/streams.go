@@ -55,7 +55,7 @@ func (t *Transport) httpServer() *http.Server {
 	return &http.Server{
 		Handler:           t.sameClusterOnly(handler),
 		ReadHeaderTimeout: handshakeTimeout,
-		IdleTimeout:       2 * httpIdle, // so that the client, which knows about it, closes first
+		IdleTimeout:       2 * httpIdle, // so that the client, whose timeout is httpIdle, closes first
 		ErrorLog:          slog.NewLogLogger(t.cfg.Log.Handler(), slog.LevelDebug),
 		BaseContext:       func(net.Listener) context.Context { return t.ctx },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {

@@ -1,7 +1,7 @@
 // Package call has the executors that call another server instead of starting a process: http,
 // grpc, kafka, nats and rabbitmq, one file each.
 //
-// To add an option, declare it in options_table.go of the root package, from which it is
+// To add an option, declare it in internal/option/table.go, from which it is
 // validated and documented. Then read it in the executor's plan function here, such as
 // httpExecutor.plan in http.go.
 package call

@@ -212,18 +212,26 @@ func (c *grpcCall) checkStatus(end error, out *task.Output) error {
 	return nil
 }
 
-// dialErrorPattern matches gRPC's wrapping of connection errors.
-var dialErrorPattern = regexp.MustCompile(`connection error: desc = ("(?:[^"\\]|\\.)*")`)
+// Parts of the errors of gRPC and protobuf.
+const (
+	transportPhrase = "transport: "
+	dialingPhrase   = "Error while dialing: "
+	prefacePhrase   = "reading server preface"
+	protoPhrase     = "proto:"
+)
+
+// dialErrorPhrase matches gRPC's wrapping of connection errors.
+var dialErrorPhrase = regexp.MustCompile(`connection error: desc = ("(?:[^"\\]|\\.)*")`)
 
 // connectError returns the error of a call that reached no server.
 func (c *grpcCall) connectError(err error) error {
 	text := status.Convert(err).Message()
-	if found := dialErrorPattern.FindStringSubmatch(text); found != nil {
+	if found := dialErrorPhrase.FindStringSubmatch(text); found != nil {
 		if cause, err := strconv.Unquote(found[1]); err == nil {
-			text = strings.TrimPrefix(strings.TrimPrefix(cause, "transport: "), "Error while dialing: ")
+			text = strings.TrimPrefix(strings.TrimPrefix(cause, transportPhrase), dialingPhrase)
 		}
 	}
-	if strings.Contains(text, "reading server preface") {
+	if strings.Contains(text, prefacePhrase) {
 		text += " (if the server uses TLS, set tlsEnable: true)"
 	}
 	return stepFailed(errors.New(text), "call %s", c.Address)
@@ -231,7 +239,7 @@ func (c *grpcCall) connectError(err error) error {
 
 // protoErrorText returns a protobuf error without its prefix, which is followed by varying spaces.
 func protoErrorText(err error) string {
-	return strings.TrimLeftFunc(strings.TrimPrefix(err.Error(), "proto:"), unicode.IsSpace)
+	return strings.TrimLeftFunc(strings.TrimPrefix(err.Error(), protoPhrase), unicode.IsSpace)
 }
 
 // maxDescriptors bounds the descriptors from one server: a hundred times the usual size.
@@ -334,7 +342,7 @@ func (r *reflection) roundTrip(request *reflectpb.ServerReflectionRequest) (*ref
 }
 
 // files collects the file of a service and all its imports. Most servers send them together.
-// Missing ones are skipped: they only define unused options.
+// Missing imports are skipped: they only define unused options.
 func (r *reflection) files(service string) (*descriptorpb.FileDescriptorSet, error) {
 	response, err := r.roundTrip(&reflectpb.ServerReflectionRequest{MessageRequest: &reflectpb.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: service}})
 	if err == nil && response.GetErrorResponse() != nil {

@@ -24,7 +24,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// httpExecutor is the http executor. Calls with the same TLS options share connections, except those
+// httpExecutor is the http executor. Calls with the same TLS options share connections, except calls
 // that may change something: http.Transport repeats a request if a reused connection breaks,
 // although the first one may have been carried out. On a new connection it is only sent once.
 type httpExecutor struct {
@@ -48,7 +48,7 @@ type transportKey struct {
 const maxTransports = 64
 
 // idleConnTimeout is how long a connection is kept for other calls of the same burst. Servers close
-// idle ones after a few seconds, and a request sent at that moment is lost.
+// idle connections after a few seconds, and a request sent at that moment is lost.
 const idleConnTimeout = time.Second
 
 // httpCall contains the parsed options of an HTTP call.
@@ -285,8 +285,8 @@ func (p *redirectPolicy) check(next *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// sameHost reports whether one address may get the data for another: same host, no less
-// encrypted.
+// sameHost reports whether a redirect's target may get the data meant for the original address: it
+// has the same host, and is no less encrypted.
 func sameHost(from, to *url.URL) bool {
 	upgraded := from.Scheme == "http" && to.Scheme == "https" && portOf(from) == "80" && portOf(to) == "443"
 	return strings.EqualFold(from.Hostname(), to.Hostname()) && (upgraded || from.Scheme == to.Scheme && portOf(from) == portOf(to))

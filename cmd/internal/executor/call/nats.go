@@ -121,12 +121,15 @@ func (m *natsMessage) connect(ctx context.Context, s server) (*nats.Conn, error)
 	return conn, trimNATSPrefix(err)
 }
 
+// natsPhrase begins each error of the NATS client, also a wrapped one.
+const natsPhrase = "nats: "
+
 // trimNATSPrefix removes the library's repeated prefix from an error.
 func trimNATSPrefix(err error) error {
-	if err == nil || !strings.Contains(err.Error(), "nats: ") {
+	if err == nil || !strings.Contains(err.Error(), natsPhrase) {
 		return err
 	}
-	return errors.New(strings.ReplaceAll(err.Error(), "nats: ", ""))
+	return errors.New(strings.ReplaceAll(err.Error(), natsPhrase, ""))
 }
 
 // dialer adapts a function to the library's interface.

@@ -148,9 +148,12 @@ func (q queue) mayBeDurable(refused *amqp.Error) bool {
 	return refused.Code == amqp.PreconditionFailed || refused.Code == amqp.InternalError && !q.exclusive
 }
 
+// transientPhrase is the deprecated feature that RabbitMQ names when it refuses a queue that is not durable.
+const transientPhrase = "transient_nonexcl_queues"
+
 // declareError returns a server's refusal to create the queue, with a fix if it needs to be durable.
 func (q queue) declareError(err error) error {
-	if e := (*amqp.Error)(nil); errors.As(err, &e) && strings.Contains(e.Reason, "transient_nonexcl_queues") {
+	if e := (*amqp.Error)(nil); errors.As(err, &e) && strings.Contains(e.Reason, transientPhrase) {
 		return errors.New("this server only accepts durable or exclusive queues; set queue.durable: true")
 	}
 	return amqpError(err)

@@ -23,7 +23,7 @@ type container struct {
 	out   *task.Output
 
 	unmasked bool // it was taken over, and has secrets that are no longer known
-	absent   bool // this attempt has certainly created none: the name may be another's
+	absent   bool // this attempt has certainly created no container: the name may be another attempt's
 
 	termed, killed context.Context // end with Term and Kill
 	term, kill     context.CancelFunc
@@ -156,8 +156,8 @@ type description struct {
 	}
 }
 
-// ended reports whether the container has no process. Running would not do: it is false while Podman
-// stops or pauses one.
+// ended reports whether the container has no process. The field Running is not enough: it is false
+// while Podman stops or pauses one.
 func (d description) ended() bool {
 	switch d.State.Status {
 	case "created", "configured", "initialized", "exited", "stopped", "dead", "removing":
@@ -189,10 +189,10 @@ func (c *container) get(resource string) (io.ReadCloser, error) {
 // retryInterval is how often an engine that is away is tried.
 const retryInterval = 500 * time.Millisecond
 
-// send posts an action once when is done, and repeats it until it succeeds or ctx ends.
-func (c *container) send(ctx, when context.Context, action string) {
+// send waits until trigger is done. It then posts an action, and repeats it until it succeeds or ctx ends.
+func (c *container) send(ctx, trigger context.Context, action string) {
 	select {
-	case <-when.Done():
+	case <-trigger.Done():
 	case <-ctx.Done():
 	}
 	for ctx.Err() == nil && c.call(ctx, "POST", c.path+action, nil, nil) != nil {

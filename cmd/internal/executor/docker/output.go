@@ -127,8 +127,8 @@ func (c *container) readResults() (map[string]string, error) {
 	return c.out.Masks.Results(archive, err)
 }
 
-// Secrets are never written to the journal, but the engine has those in the container's environment.
-// secretsLabel says where they are, so that the next supervisor can mask them.
+// secretsLabel says where the secrets are in a container's environment, so that the next supervisor
+// can mask them. Secrets are never written to the journal, but the engine keeps that environment.
 const secretsLabel = "orrery.secrets"
 
 // place is a secret's position in the line NAME=value of a variable. The zero value stands for a
@@ -159,7 +159,7 @@ next:
 	return string(label)
 }
 
-// recoverSecrets returns the secrets that a label points to, and whether these are all.
+// recoverSecrets returns the secrets that a label points to, and whether the attempt has no others.
 func recoverSecrets(label string, env []string) (secrets map[string]string, complete bool) {
 	var places []place
 	err := json.Unmarshal([]byte(label), &places)

@@ -62,8 +62,8 @@ func findUser(key, text string) (User, error) {
 		n, _ := parseID(id)
 		credential.Groups = append(credential.Groups, n)
 	}
-	// A process that may not change groups can only run as its own user. For others the kernel
-	// fails the start, so none keeps the supervisor's groups.
+	// A process that may not change groups can only run as its own user. For another user the kernel
+	// fails the start, so no job keeps the supervisor's groups by mistake.
 	credential.NoSetGroups = int(uid) == os.Geteuid() && int(gid) == os.Getegid() && !canSetGroups()
 	return User{Name: u.Username, Home: cmp.Or(u.HomeDir, "/"), Credential: credential}, nil
 }

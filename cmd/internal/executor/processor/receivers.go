@@ -23,8 +23,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/syslog"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/syslog"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 // maxSyslogText bounds the text of one message; longer text continues in the next. With its

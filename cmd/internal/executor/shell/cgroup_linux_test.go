@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // A cgroup is empty before its attempt starts and after its processes have exited. Another attempt may
@@ -13,7 +15,7 @@ func TestCgroupIsRemovedOnlyAfterUse(t *testing.T) {
 	t.Parallel()
 	g := openCgroups(t.TempDir(), slog.New(slog.DiscardHandler))
 	if g == nil {
-		t.Skip("no cgroups here")
+		longtest.Missing(t, "cgroups", "cannot create one")
 	}
 	defer g.close()
 	exists := func(c *cgroup) bool {

@@ -82,8 +82,8 @@ func (g *cgroups) path(fence orrery.Fence, keep bool) string {
 	return filepath.Join(g.dir, name)
 }
 
-// release removes cgroups of ended attempts, now or when their processes have ended. Others are
-// not touched: an empty one may be of an attempt that is about to start.
+// release removes cgroups of ended attempts, now or when their processes have ended. Other cgroups
+// are not touched: an empty one may belong to an attempt that is about to start.
 func (g *cgroups) release(paths ...string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -20,7 +20,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 )
 
 // reaper starts processes and waits for them, and for their orphans if the supervisor adopts
@@ -199,9 +199,9 @@ func (r *reaper) output(cmd *exec.Cmd) ([]byte, error) {
 // killTimeout is how long killed processes may take to disappear.
 const killTimeout = 10 * time.Second
 
-// killGroups kills the process groups that an earlier supervisor left, identified by its
-// session, as ids may be reused. It returns when they are gone, or after a while with those
-// that are not, or that belong to another user.
+// killGroups kills the process groups that an earlier supervisor left, identified by its session,
+// as ids may be reused. It returns when they are gone, or after a timeout. The result lists the
+// processes that remain, including those of another user.
 func killGroups(r *reaper, groups []*supervisorpb.Group, session int) (left []platform.Process) {
 	recorded := map[int]bool{}
 	for _, g := range groups {

@@ -272,8 +272,7 @@ func (t *Tail) Bytes() []byte { return t.bytes[max(0, len(t.bytes)-t.n):] }
 // own is the prefix of lines from Orrery.
 const own = "orrery: "
 
-// follows ends the first line of a failure's output, if the attempt's own output comes after
-// it.
+// follows is the suffix of the first line of a failure's output, if the attempt's own output comes after that line.
 const follows = "; output:\n"
 
 // Prefixes of the lines about processes that a job left behind.

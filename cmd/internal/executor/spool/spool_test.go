@@ -15,6 +15,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
@@ -159,7 +160,7 @@ func TestAttemptLimit(t *testing.T) {
 // A full disk costs output and nothing else.
 func TestDiskFull(t *testing.T) {
 	if _, err := os.Stat("/dev/full"); err != nil {
-		t.Skip(err)
+		longtest.Missing(t, "kernel", err)
 	}
 	d, path := create(t, spool.Limits{})
 	if err := os.Symlink("/dev/full", filepath.Join(path, attempt(1).String())); err != nil {

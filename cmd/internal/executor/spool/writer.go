@@ -37,8 +37,8 @@ func (l Limits) withDefaults() Limits {
 const block = 4 << 10
 
 // Dir is the directory for writing. Other supervisors may use it too, until their last attempt has
-// ended: each counts the files it found and wrote, and never deletes one that another is
-// writing.
+// ended. Each supervisor counts the files that it found and wrote, and never deletes a file that
+// another is writing.
 type Dir struct {
 	path string
 
@@ -102,7 +102,7 @@ func (d *Dir) Sweep() {
 			continue
 		}
 		d.total -= oldest.cost
-		_ = os.Remove(path) // the next start finds what cannot be deleted now
+		_ = os.Remove(path) // if this fails, the next start finds the file again
 	}
 	if busy != nil {
 		d.old = append(busy, d.old...)

@@ -22,8 +22,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/durable"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -49,9 +49,9 @@ const (
 // SpoolDir returns the directory for the output of a member's attempts.
 func SpoolDir(dataDir string) string { return filepath.Join(dataDir, "spool") }
 
-// journal stores what the next supervisor needs: the results of attempts that the agent has not
-// forgotten yet, and the process groups or the state of others. It is a sequence of records, each with its
-// length and checksum, and is rewritten when most of them are obsolete.
+// journal stores what the next supervisor needs: the results of ended attempts that the agent has not
+// forgotten yet, and the process groups or the state of running attempts. It is a sequence of records,
+// each with its length and checksum, and is rewritten when most of them are obsolete.
 //
 // Results are synced before recordEnd returns; concurrent ones share a sync. The rest is only
 // needed until the machine reboots, and need not survive a power loss.
@@ -64,17 +64,17 @@ type journal struct {
 	groups   []*supervisorpb.Group    // of attempts without a recorded end
 	detached []*supervisorpb.Detached // those whose result has no time have not ended
 
-	mu            sync.Mutex
-	file          *os.File
-	current       *supervisorpb.Life
-	records       map[orrery.Fence]fenceRecords // the content of a rewritten file
-	size          int64
-	rewrittenSize int64 // the size after the last rewrite
-	waiting       []chan error
-	slotsWaiting  int           // results of processes in waiting
-	hurry         chan struct{} // ends the wait for syncInterval
-	syncing       bool
-	synced        time.Time // when the latest sync started
+	mu               sync.Mutex
+	file             *os.File
+	current          *supervisorpb.Life
+	records          map[orrery.Fence]fenceRecords // the content of a rewritten file
+	size             int64
+	rewrittenSize    int64 // the size after the last rewrite
+	waiting          []chan error
+	processesWaiting int           // results of processes in waiting
+	hurry            chan struct{} // ends the wait for syncInterval
+	syncing          bool
+	synced           time.Time // when the latest sync started
 }
 
 // fenceRecords are the current records for one fence. An ended attempt may still have running
@@ -287,8 +287,8 @@ func (j *journal) recordStart(run *orrerypb.RunAttempt) error {
 	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Ended{Ended: Lost(run)}})
 }
 
-// recordDetached records the state of a detached attempt. Its first one is synced soon, since it must
-// be cleaned up even after a power loss. Syncs also compact the file.
+// recordDetached records the state of a detached attempt. The first record is synced soon, since the
+// attempt must be cleaned up even after a power loss. Syncs also compact the file.
 func (j *journal) recordDetached(d *supervisorpb.Detached) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -321,7 +321,7 @@ func (j *journal) recordEnd(h *supervisorpb.Held) error {
 	}
 	done := j.syncSoon()
 	if !orrery.IsCall(h.GetRun().GetExecutor()) {
-		if j.slotsWaiting++; j.slotsWaiting == syncBatch {
+		if j.processesWaiting++; j.processesWaiting == syncBatch {
 			j.hurry <- struct{}{}
 		}
 	}
@@ -345,7 +345,8 @@ func (j *journal) syncSoon() <-chan error {
 const syncInterval = 20 * time.Millisecond
 
 // syncBatch is how many results of processes are synced without waiting for syncInterval: half of a
-// member's default slots. Each holds its slot until it is reported, so in a burst the cores would idle.
+// member's default slots. Each attempt holds its slot of the member until its result is reported, so in
+// a burst the cores would idle.
 var syncBatch = 2 * runtime.NumCPU()
 
 // sync syncs while there are waiting callers. Others may add records in the meantime.
@@ -367,7 +368,7 @@ func (j *journal) sync() {
 		}
 		j.synced = time.Now()
 		waiting := j.waiting
-		j.waiting, j.slotsWaiting = nil, 0
+		j.waiting, j.processesWaiting = nil, 0
 		var err error
 		if j.size <= rewriteAt || j.size <= 4*j.rewrittenSize || j.rewrite() != nil { // if the disk is full, keep using the old file
 			file := j.file
@@ -397,8 +398,7 @@ const agentsFile = "agents"
 // maxAgents is how many incarnations the file keeps: the newest.
 const maxAgents = 100
 
-// RecordAgent adds an agent to the file and returns those before it. Errors only mean that fewer
-// are known.
+// RecordAgent adds an agent to the file and returns the earlier agents. After an error, fewer agents are known.
 func RecordAgent(dataDir, start string, incarnation uint64) (former []uint64) {
 	path := filepath.Join(Dir(dataDir, 1), agentsFile)
 	if start == "" {

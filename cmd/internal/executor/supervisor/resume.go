@@ -47,7 +47,7 @@ func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
 			p.result.Finished = cmp.Or(p.result.Finished, time.Now().Round(0))
 			continue
 		}
-		if !p.result.Finished.IsZero() { // the previous supervisor may have died before it got to this
+		if !p.result.Finished.IsZero() { // the previous supervisor may have died before it cleaned up
 			go s.cleanUp(p, plan.CleanUp)
 			continue
 		}

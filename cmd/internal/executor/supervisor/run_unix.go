@@ -27,7 +27,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/shell"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 )
 
 // Options are the options of a supervisor process.

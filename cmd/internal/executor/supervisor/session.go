@@ -131,7 +131,8 @@ func (s *Supervisor) attach(a *session, hello *supervisorpb.Hello) []proto.Messa
 	}
 	welcome := &supervisorpb.Welcome{Protocol: Protocol, Release: s.release, Pid: int64(os.Getpid()), Left: s.survivors}
 	answers := []proto.Message{&supervisorpb.Answer{Body: &supervisorpb.Answer_Welcome{Welcome: welcome}}}
-	// A new supervisor stays, or an agent whose program was replaced would never get one.
+	// A supervisor that has served no agent yet does not retire. Otherwise an agent whose program was
+	// replaced would never get a supervisor.
 	if len(s.processes) == 0 && (s.stopping || s.served && hello.GetRelease() != s.release) {
 		welcome.Retires = true
 		s.stopping = true

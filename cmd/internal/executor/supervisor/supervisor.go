@@ -1,9 +1,9 @@
 // Package supervisor is the process that owns a member's attempts. It starts them, enforces their
 // timeouts and the lease, and keeps their results in a journal until the agent forgets them.
 //
-// Each agent starts its own supervisor, so that new attempts get its program and environment.
-// Those of earlier agents stay until their last attempt is forgotten. On Windows the supervisor is
-// part of the agent, only makes calls, and ends with it.
+// Each agent starts its own supervisor, so that new attempts get its program and environment. The
+// supervisors of earlier agents stay until their last attempt is forgotten. On Windows the
+// supervisor is part of the agent, only makes calls, and ends with it.
 //
 // # When the supervisor dies
 //
@@ -32,13 +32,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/host"
-	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
-	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -101,7 +101,7 @@ type Supervisor struct {
 	executors    map[string]task.Planner
 	journal      *journal
 	spool        *spool.Dir
-	startSlots   chan struct{} // for starting attempts
+	starting     chan struct{} // for starting attempts
 	done         chan struct{} // closed when it should end
 	idle         time.Duration // how long it stays without an agent and processes
 	survivors    []string      // processes of an earlier supervisor that it may not end
@@ -176,7 +176,7 @@ func newSupervisor(release string, log *slog.Logger, kinds map[string]task.Plann
 	s := &Supervisor{
 		release: release, log: log, executors: kinds, journal: j, spool: dir, idle: idle, now: time.Now, boot: host.Boot, onUnrecorded: func() {},
 		processorTimeout: defaultProcessorTimeout,
-		startSlots:       make(chan struct{}, maxStarting), done: make(chan struct{}),
+		starting:         make(chan struct{}, maxStarting), done: make(chan struct{}),
 		processes: map[orrery.Fence]*process{}, settings: &supervisorpb.Settings{}, conns: map[net.Conn]bool{},
 	}
 	for _, held := range j.found {
@@ -234,10 +234,10 @@ func (s *Supervisor) pastStartDeadline(p *process) bool {
 	return by != 0 && s.boot() >= by
 }
 
-// launch starts p as soon as a start slot is free.
+// launch starts p as soon as fewer than maxStarting attempts are starting.
 func (s *Supervisor) launch(p *process) {
-	s.startSlots <- struct{}{}
-	defer func() { <-s.startSlots }()
+	s.starting <- struct{}{}
+	defer func() { <-s.starting }()
 	plan, err := s.plan(p)
 
 	s.mu.Lock()
@@ -417,8 +417,8 @@ func (s *Supervisor) enforceLease(p *process) {
 // work.
 const exitForced = 128 + 15
 
-// exited handles the exit of a started process. If it was terminated, the reason for that counts,
-// regardless of its exit code, unless it turns out to have ended before.
+// exited handles the exit of a started process. If the process was terminated, the reason for the
+// termination counts, regardless of its exit code, unless it turns out to have ended before.
 func (s *Supervisor) exited(p *process, e task.Exit) {
 	<-p.started
 	s.mu.Lock()
@@ -491,8 +491,8 @@ func (s *Supervisor) recordEnd(p *process) {
 	}
 }
 
-// setOutput sets the record's output from the end of what p wrote. It is not longer than what later
-// stages keep, so they never cut off the reason of a failure.
+// setOutput sets the record's output from the end of what p wrote. The output is no longer than
+// what later stages keep, so they never cut off the reason of a failure.
 func (p *process) setOutput(t *spool.Tail, truncated bool) {
 	n := orrery.MaxChainOutput
 	if p.failure != "" {

@@ -31,7 +31,7 @@ type Output struct {
 	Tail    *spool.Tail
 	maskers [spool.Stderr + 1]masker // by stream
 	stored  [spool.Stderr + 1]int64  // bytes of each stream, after masking
-	skip    [spool.Stderr + 1]int64  // those of them that are being written again
+	skip    [spool.Stderr + 1]int64  // stored bytes that are being written again, see Rewind
 }
 
 // NewOutput returns the output of an attempt, in which secrets are masked.

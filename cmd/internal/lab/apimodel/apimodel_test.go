@@ -204,11 +204,8 @@ func TestModelDetectsBrokenRules(t *testing.T) {
 	}
 }
 
-// TestCampaign tries one seed after another for the duration of -for. `sim campaign` reads its last line.
+// TestCampaign tries one seed after another for the duration of -for, and at least one. `sim campaign` reads its last line.
 func TestCampaign(t *testing.T) {
-	if *campaign == 0 {
-		t.Skip("needs -for, such as -for 1h")
-	}
 	seed := *from
 	defer func() { t.Logf("%d calls, seeds %d to %d", calls, *from, seed) }()
 	for end := time.Now().Add(*campaign); ; seed++ {

@@ -91,6 +91,7 @@ type run struct {
 	ids   map[*execution]uint64
 	made  []written
 	count int
+	heard func(request string, status int, header map[string][]string, body string) // nil: nobody listens
 }
 
 // written is a write with its answer, to be repeated.
@@ -147,7 +148,11 @@ func (r *run) ask(method, path, body, key string) *httptest.ResponseRecorder {
 		r.calls = append(r.calls, line)
 	}
 	r.count++
-	return r.world.ask(method, path, body, headers)
+	answer := r.world.ask(method, path, body, headers)
+	if r.heard != nil {
+		r.heard(line, answer.Code, answer.Header(), answer.Body.String())
+	}
+	return answer
 }
 
 func status(done bool, yes, no int) int {
@@ -291,6 +296,7 @@ func (r *run) do(s step) error {
 		return err
 	case "pause schedule":
 		m.stopped = true
+		m.reviewAll()
 		_, err := r.write("POST", "/v1/schedule/pause", "", 200)
 		return err
 	case "resume schedule":
@@ -308,6 +314,7 @@ func (r *run) do(s step) error {
 			path, body = pausePath(s.Name), text(map[string]any{"jobs": s.Name, "description": strconv.Itoa(s.Nth)})
 		}
 		m.putNamed(path, body)
+		m.reviewAll()
 		_, err := r.write("PUT", path, body, 200)
 		return err
 	case "delete calendar":
@@ -420,7 +427,7 @@ func missing(defs map[string]definition, def definition) bool {
 func (r *run) finish(s step) error {
 	var open []*execution
 	for x := range r.ids {
-		if x.state == "running" || x.state == "waiting" && s.Do == "cancel" {
+		if x.state == "running" || x.unstarted() && s.Do == "cancel" {
 			open = append(open, x)
 		}
 	}
@@ -497,7 +504,7 @@ func (r *run) apply(s step) error {
 		}
 		m.sweep()
 		for _, j := range written { // a list is written at once, before anything runs
-			m.release(j)
+			m.review(j)
 		}
 	}
 	answer, err := r.write("POST", "/v1/jobs:apply", body, want)

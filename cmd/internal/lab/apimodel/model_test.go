@@ -66,7 +66,7 @@ type execution struct {
 	job     *job
 	def     definition
 	cause   string
-	state   string // waiting, running, or the outcome
+	state   string // held, waiting, running, or the outcome
 	tree    *tree
 	dropped bool
 }
@@ -187,7 +187,7 @@ func (m *model) put(name string, def definition) bool {
 }
 
 // write defines a job, and starts the executions that need no longer wait.
-func (m *model) write(name string, def definition) { m.release(m.define(name, def)) }
+func (m *model) write(name string, def definition) { m.review(m.define(name, def)) }
 
 func (m *model) define(name string, def definition) *job {
 	j := m.jobs[name]
@@ -203,6 +203,9 @@ func (m *model) define(name string, def definition) *job {
 	was := j.def
 	j.def = def
 	j.version++
+	for _, x := range j.unstarted() {
+		x.def = def
+	}
 	j.over = j.over && def.Ephemeral && def.Command == was.Command && def.Secret == was.Secret && slices.Equal(def.Needs, was.Needs) && def.Any == was.Any && def.Every == was.Every
 	return j
 }
@@ -240,6 +243,7 @@ func (m *model) pass(until time.Duration) {
 
 // catchUp runs the latest missed due time of each job that is no longer paused.
 func (m *model) catchUp() {
+	m.reviewAll()
 	for _, name := range slices.DeleteFunc(m.names(), m.holds) {
 		j := m.jobs[name]
 		if j.missed > 1 {
@@ -286,9 +290,41 @@ func (m *model) remove(name string) {
 	j := m.jobs[name]
 	j.deleted = true
 	delete(m.jobs, name)
-	for _, x := range j.runs {
-		if x.state == "waiting" {
-			m.end(x, "cancelled")
+	for _, x := range j.unstarted() {
+		m.end(x, "cancelled")
+	}
+}
+
+func (x *execution) unstarted() bool { return x.state == "held" || x.state == "waiting" }
+
+func (j *job) unstarted() []*execution {
+	return slices.DeleteFunc(slices.Clone(j.runs), func(x *execution) bool { return !x.unstarted() })
+}
+
+// mustHold reports whether a pause or disabled holds an execution that has not started.
+func (m *model) mustHold(x *execution) bool {
+	return x.cause != "manual" && (x.job.def.Disabled || m.named[pausePath(x.job.name)] > 0 || m.stopped && x.cause != "chain")
+}
+
+// review holds and frees the executions of a job, and starts those that need no longer wait.
+func (m *model) review(j *job) {
+	for _, x := range j.open("waiting") {
+		if m.mustHold(x) {
+			x.state = "held"
+		}
+	}
+	m.release(j)
+	for _, x := range j.open("held") {
+		if x.state == "held" && !m.mustHold(x) {
+			m.enter(x)
+		}
+	}
+}
+
+func (m *model) reviewAll() {
+	for _, name := range m.names() {
+		if j := m.jobs[name]; j != nil {
+			m.review(j)
 		}
 	}
 }
@@ -315,14 +351,26 @@ func (m *model) run(j *job, cause string, t *tree) *execution {
 	x := &execution{id: m.last, job: j, def: j.def, cause: cause, tree: t}
 	j.runs = append(j.runs, x)
 	t.open++
+	switch {
+	case cause == "chain" && (j.deleted || j.def.Disabled || j.over):
+		m.end(x, "skipped")
+	case m.mustHold(x):
+		x.state = "held"
+	default:
+		m.enter(x)
+	}
+	return x
+}
+
+// enter applies the overlap policy to an execution.
+func (m *model) enter(x *execution) {
+	j := x.job
 	overlap := j.def.Overlap
 	if j.def.Ephemeral && overlap == "allow" {
 		overlap = "skip"
 	}
 	running, waiting := j.open("running"), j.open("waiting")
 	switch {
-	case cause == "chain" && (j.deleted || j.def.Disabled || j.over):
-		m.end(x, "skipped")
 	case overlap == "allow" || len(running) == 0:
 		m.begin(x)
 	case overlap == "skip", overlap == "queue" && len(waiting) > 0:
@@ -338,7 +386,6 @@ func (m *model) run(j *job, cause string, t *tree) *execution {
 	default:
 		x.state = "waiting"
 	}
-	return x
 }
 
 func (m *model) begin(x *execution) {
@@ -379,7 +426,7 @@ func (m *model) retire(j *job) {
 		return
 	}
 	j.over = true
-	for _, x := range j.open("waiting") {
+	for _, x := range j.unstarted() {
 		m.end(x, "cancelled")
 	}
 }
@@ -451,7 +498,7 @@ func (j *job) kept() (all []*execution) {
 	for _, x := range slices.Backward(j.runs) {
 		switch {
 		case x.dropped:
-		case x.state == "running" || x.state == "waiting":
+		case x.state == "running" || x.unstarted():
 			all = append(all, x)
 		case x.state == "skipped":
 			if skipped++; skipped <= min(j.def.History, 20) {
@@ -472,7 +519,7 @@ func (j *job) kept() (all []*execution) {
 
 func (j *job) clear() {
 	for _, x := range j.runs {
-		if x.state != "running" && x.state != "waiting" {
+		if x.state != "running" && !x.unstarted() {
 			x.dropped = true
 		}
 	}
@@ -480,7 +527,7 @@ func (j *job) clear() {
 }
 
 func (x *execution) String() string {
-	state := map[string]string{"waiting": "queued"}[x.state]
+	state := map[string]string{"held": "queued", "waiting": "queued"}[x.state]
 	if state == "" {
 		state = x.state
 	}

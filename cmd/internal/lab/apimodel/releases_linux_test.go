@@ -21,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -82,15 +83,12 @@ var laterTexts = []laterText{
 	}},
 }
 
-// TestLogsOfAReleaseReplay sends the model's sequences to a released agent. This release must compute the
+// TestLogsOfAReleaseReplay_upgrade sends the model's sequences to a released agent. This release must compute the
 // same state from its log, alone and after each snapshot, and an agent must start on its folder with the
 // same jobs, executions and counters. LIVE_FORMER is that release's executable, as `make upgrade-test`
 // builds it.
-func TestLogsOfAReleaseReplay(t *testing.T) {
-	former := os.Getenv("LIVE_FORMER")
-	if former == "" {
-		t.Skip("LIVE_FORMER names no program: run make upgrade-test")
-	}
+func TestLogsOfAReleaseReplay_upgrade(t *testing.T) {
+	former := longtest.Former(t)
 	r, present := startRelease(t, former)
 	var snapshots [][]byte
 	for seed := range releaseSeeds {
@@ -255,7 +253,7 @@ func startRelease(t *testing.T, program string) (r *release, present string) {
 // it knows, or that a member offers.
 func installPlugins(t *testing.T, folder string, names ...string) {
 	program := filepath.Join(folder, "example")
-	if said, err := exec.Command("go", "build", "-o", program, "github.com/orrery-scheduler/orrery/cmd/internal/plugin/example").CombinedOutput(); err != nil {
+	if said, err := exec.Command("go", "build", "-o", program, "github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin/example").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}
 	for _, name := range names {

@@ -3,7 +3,6 @@ package apimodel
 import (
 	"bytes"
 	"context"
-	"maps"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -14,13 +13,15 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// world is a server with its API and all its actors, in one goroutine. Its log commits immediately, and its clock
-// jumps from timer to timer. Jobs behave as their commands say: true, false, or hang until they are ended.
+// world is a server with its API and all its actors, in one goroutine. Its clock jumps from timer to timer. Jobs
+// behave as in [memserver.Machine].
 type world struct {
 	httpapi.Backend
 	api *httpapi.API
@@ -33,12 +34,10 @@ type world struct {
 	actors      map[string]*box
 	incarnation uint64
 
-	state     *store.State
-	index     uint64
-	term      uint64
-	answers   map[uint64]*orrerypb.Response
-	asked     uint64
-	processes map[orrery.Fence]*process
+	state   *store.State
+	machine *memserver.Machine
+	answers map[uint64]*orrerypb.Response
+	asked   uint64
 }
 
 // box is an actor in one life of the agent.
@@ -59,11 +58,6 @@ type timer struct {
 	msg any
 }
 
-type process struct {
-	run   *orrerypb.RunAttempt
-	ended *orrery.Result
-}
-
 // newWorld is a new server. Knobs break rules of the state on purpose.
 func newWorld(knobs ...string) *world {
 	state, err := store.Open()
@@ -73,40 +67,26 @@ func newWorld(knobs ...string) *world {
 	for _, knob := range knobs {
 		state.Mutate(knob)
 	}
-	w := &world{start: time.Now().Truncate(time.Second), state: state, answers: map[uint64]*orrerypb.Response{}, processes: map[orrery.Fence]*process{}}
+	w := &world{start: time.Now().Truncate(time.Second), state: state, answers: map[uint64]*orrerypb.Response{}}
+	w.machine = memserver.New(memserver.Host{Post: w.post, Now: func() time.Time { return w.start.Add(w.now) }}, 0)
 	w.boot()
-	w.index++
-	w.post(actors.StoreName, store.Committed{Index: w.index, Term: w.term, Local: &orrerypb.Entry{Term: w.term, Commands: []*orrerypb.Command{
-		{AtNs: w.start.UnixNano(), Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}},
-	}}})
+	w.machine.RaiseVersion(store.Version, w.start)
 	w.pass(2 * time.Second)
 	return w
 }
 
 // boot starts an agent, which inherits the previous one's processes.
 func (w *world) boot() {
-	w.incarnation++
-	w.term++
 	w.actors, w.mail, w.timers = map[string]*box{}, nil, nil
-	executor := actors.ExecutorBoot{Server: true, ApplyVersion: store.Version, Executors: []string{"shell"}, Start: "once"}
-	for _, fence := range slices.Sorted(maps.Keys(w.processes)) {
-		executor.Processes = append(executor.Processes, actors.ProcessFound{Run: w.processes[fence].run, Ended: w.processes[fence].ended})
-	}
-	for n := uint64(1); n < w.incarnation; n++ {
-		executor.Former = append(executor.Former, n)
-	}
-	ports := actors.Ports{
-		Server: true, Log: journal{w}, State: w.state, Notify: w, Disk: w, Supervisor: supervisor{w}, Membership: gossip{}, Executor: executor,
-		Roster: actors.RosterBoot{Member: actors.Member{Name: "a", Incarnation: w.incarnation, Server: true}},
-	}
+	var ports actors.Ports
+	ports, w.incarnation = w.machine.Boot(w.state, actors.ExecutorBoot{ApplyVersion: store.Version, Executors: []string{"shell"}, Start: "once"})
 	for _, a := range ports.Actors() {
 		b := &box{world: w}
 		b.actor = a.New(b)
 		w.actors[a.Name] = b
 		w.post(a.Name, actors.Start{})
 	}
-	w.post(actors.StoreName, store.LeaderChanged{Term: w.term, Leader: "a"})
-	w.post(actors.StoreName, store.LeadershipGained{Term: w.term})
+	w.machine.Elect()
 	w.api = httpapi.New(w, httpapi.Options{Vault: vault.New(bytes.Repeat([]byte{7}, 32))})
 }
 
@@ -218,91 +198,27 @@ func (b *box) After(d time.Duration, msg any) (stop func()) {
 	}
 }
 
-// journal is the log.
-type journal struct{ *world }
-
-func (w journal) ProposeLocal(_, term uint64, entry *orrerypb.Entry) {
-	w.index++
-	w.post(actors.StoreName, store.Committed{Index: w.index, Term: term, Local: entry})
-}
-func (w journal) Propose(uint64, uint64, []byte) { panic("apimodel: the log is local") }
-func (w journal) Verify(seq, _ uint64) {
-	to := actors.DispatcherName
-	if store.VerifierOf(seq) == store.VerifierGateway {
-		to = actors.GatewayName
-	}
-	w.post(to, store.Verified{Seq: seq, OK: true})
-}
-func (w journal) TransferLeadership()                        {}
-func (w journal) Servers() []string                          { return []string{"a"} }
-func (w journal) Applied(uint64)                             {}
-func (w journal) SnapshotChunk(uint64, uint64, []byte, bool) {}
-func (w journal) Restored(uint64, error)                     {}
-
-// The other ports.
-
-func (w *world) Notify(n *orrerypb.Notification) {
-	w.post(actors.NotifierName, actors.NotifyDone{ID: n.GetId()})
-}
-func (w *world) Put(key string, _ []byte) { w.post(actors.ExecutorName, store.DiskDone{Key: key}) }
-func (w *world) Delete(key string)        { w.post(actors.ExecutorName, store.DiskDone{Key: key}) }
-
-type gossip struct{}
-
-func (gossip) SetTags(map[string]string) {}
-func (gossip) Leave()                    {}
-
-type supervisor struct{ *world }
-
-func (s supervisor) Start(p actors.StartProcess) {
-	fence := orrery.Fence(p.Run.GetAttempt().GetFence())
-	s.processes[fence] = &process{run: p.Run}
-	s.post(actors.ExecutorName, actors.ProcessStarted{Fence: fence})
-	switch p.Run.GetExecutorConfig()["command"] {
-	case "true":
-		s.end(fence, orrery.Result{Succeeded: true})
-	case "false":
-		s.end(fence, orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit})
-	}
-}
-
-func (w *world) end(fence orrery.Fence, r orrery.Result) {
-	p := w.processes[fence]
-	if p == nil || p.ended != nil {
-		return
-	}
-	r.Started, r.Finished = w.start.Add(w.now), w.start.Add(w.now)
-	p.ended = &r
-	w.post(actors.ExecutorName, actors.ProcessEnded{Fence: fence, Result: r})
-}
-
-func (s supervisor) End(fence orrery.Fence, reason orrery.Reason) {
-	s.end(fence, orrery.Result{ExitCode: 143, Reason: reason})
-}
-func (s supervisor) SetLease(time.Duration)       {}
-func (s supervisor) SetLeased(orrery.Fence, bool) {}
-func (s supervisor) Forget(fence orrery.Fence)    { delete(s.processes, fence) }
-
 // finish ends the process of an execution that hangs.
 func (w *world) finish(execution uint64, succeeded bool) {
-	for fence, p := range w.processes {
-		if p.run.GetAttempt().GetExecution() == execution {
-			r := orrery.Result{Succeeded: succeeded}
-			if !succeeded {
-				r.ExitCode, r.Reason = 1, orrery.ReasonExit
-			}
-			w.end(fence, r)
-		}
+	r := orrery.Result{Succeeded: succeeded}
+	if !succeeded {
+		r.ExitCode, r.Reason = 1, orrery.ReasonExit
 	}
+	w.machine.Finish(execution, r)
 }
 
 // The API's dependencies.
 
-func (w *world) Self() httpapi.Self { return httpapi.Self{Name: "a", Version: "1", Server: true} }
-func (w *world) Leader() string     { return "a" }
-func (w *world) Ready() error       { return nil }
-func (w *world) Standing() httpapi.Standing {
-	return httpapi.Standing{Leader: "a", CaughtUp: true}
+func (w *world) Self() gateway.Self      { return gateway.Self{Name: "a", Version: "1", Server: true} }
+func (w *world) Leader() string          { return "a" }
+func (w *world) Ready() error            { return nil }
+func (w *world) Leaves(string) bool      { return false }
+func (w *world) Lags() map[string]uint64 { return nil }
+func (w *world) Peers() ([]api.Peer, error) {
+	return []api.Peer{{Node: "a", ID: "a", Leader: true, Voter: true}}, nil
+}
+func (w *world) Standing() gateway.Standing {
+	return gateway.Standing{Leader: "a", CaughtUp: true}
 }
 func (w *world) Members() []api.Member {
 	return []api.Member{{Name: "a", ID: "a", Status: api.MemberAlive, Server: true, Executors: []string{"shell"}}}
@@ -314,7 +230,7 @@ func (w *world) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respons
 	w.asked++
 	ref := w.asked
 	w.post(actors.GatewayName, actors.Ask{ReplyTo: "client", Ref: ref, Request: r})
-	httpapi.Sent(ctx)
+	gateway.Sent(ctx)
 	w.deliver()
 	for until := w.now + time.Minute; w.answers[ref] == nil; w.deliver() {
 		if !w.tick(until) {

@@ -21,11 +21,8 @@ import (
 // patient is longer than any step takes on a busy machine.
 const patient = 2 * time.Minute
 
-func TestARealClusterIsMeasured(t *testing.T) {
+func TestARealClusterIsMeasured_long(t *testing.T) {
 	longtest.Only(t)
-	if testing.Short() {
-		t.Skip("starts agents")
-	}
 	programs, err := live.Build{}.Make(t.Context()) // as slow as the compiler
 	if err != nil {
 		t.Fatal(err)

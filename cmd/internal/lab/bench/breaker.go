@@ -219,6 +219,9 @@ func (c *containers) Break(ctx context.Context, fault, member string) error {
 	return nil
 }
 
+// connectedPhrase is part of docker's error for a container that is in the network already.
+const connectedPhrase = "already exists"
+
 func (c *containers) Heal(ctx context.Context, fault, member string) error {
 	name := render(c.name, fault, member)
 	if fault != Cut {
@@ -233,7 +236,7 @@ func (c *containers) Heal(ctx context.Context, fault, member string) error {
 		if was.IPAMConfig != nil && was.IPAMConfig.IPv4Address != "" {
 			args = append(args, "--ip", was.IPAMConfig.IPv4Address)
 		}
-		if err := run(ctx, "docker", append(args, net, name)...); err != nil && !strings.Contains(err.Error(), "already exists") {
+		if err := run(ctx, "docker", append(args, net, name)...); err != nil && !strings.Contains(err.Error(), connectedPhrase) {
 			return err
 		}
 		delete(c.networks[name], net)

@@ -21,9 +21,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestChaosHealsWhenItIsInterrupted interrupts a run while a command has stopped one of the real servers. Afterwards
+// TestChaosHealsWhenItIsInterrupted_long interrupts a run while a command has stopped one of the real servers. Afterwards
 // all servers are back and the jobs are gone.
-func TestChaosHealsWhenItIsInterrupted(t *testing.T) {
+func TestChaosHealsWhenItIsInterrupted_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	programs, err := live.Build{}.Make(t.Context())

@@ -122,6 +122,12 @@ func (c *cluster) leaderURL(ctx context.Context) string {
 	return c.url(0)
 }
 
+// statusError is a response that is not a success.
+type statusError struct {
+	error
+	status int
+}
+
 // call sends a request and decodes the response into answer, unless that is nil.
 func (c *cluster) call(ctx context.Context, url, method, path string, body, answer any) error {
 	var sent io.Reader
@@ -142,7 +148,7 @@ func (c *cluster) call(ctx context.Context, url, method, path string, body, answ
 	case err != nil:
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	case response.StatusCode/100 != 2:
-		return fmt.Errorf("%s %s: %s: %s", method, path, response.Status, strings.TrimSpace(string(text)))
+		return statusError{fmt.Errorf("%s %s: %s: %s", method, path, response.Status, strings.TrimSpace(string(text))), response.StatusCode}
 	case answer != nil:
 		return json.Unmarshal(text, answer)
 	}

@@ -279,7 +279,7 @@ func (w *portableLoad) remove(c *cluster, url string) error {
 	err := pollEvery(context.Background(), pollInterval, stepTimeout, func(ctx context.Context) error {
 		return c.clients(ctx, w.jobs, func(ctx context.Context, i int) error {
 			err := c.call(ctx, url, "DELETE", "/v1/jobs/"+w.job(i), nil, nil)
-			if err != nil && strings.Contains(err.Error(), ": 404") {
+			if e, ok := errors.AsType[statusError](err); ok && e.status == http.StatusNotFound {
 				return nil
 			}
 			return err

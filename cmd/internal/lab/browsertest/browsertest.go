@@ -20,6 +20,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 var waitTimeout = flag.Duration("patience", 2*time.Minute, "how long a page may take to do what a test waits for")
@@ -44,7 +46,7 @@ func Start(t *testing.T) context.Context {
 		}
 		return ctx
 	}
-	t.Skip("no chromium on PATH: skipping browser tests (Debian's package is called chromium)")
+	longtest.Missing(t, "chromium", "apt-get install chromium")
 	return nil
 }
 

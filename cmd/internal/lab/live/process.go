@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net"
 	"net/netip"
 	"os"
@@ -56,7 +57,8 @@ func (b Build) Make(ctx context.Context) (Programs, error) {
 	if b.Version != "" {
 		name += "-" + b.Version
 	}
-	dir := filepath.Join(cache, "orrery-live", name)
+	// One folder for each checkout, so that a build in another does not replace the agents of a running cluster.
+	dir := filepath.Join(cache, "orrery-live", fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(tree.Root))))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return Programs{}, fmt.Errorf("build the agent: %w", err)
 	}

@@ -1,21 +1,83 @@
-// Package longtest keeps `go test ./...` fast. It marks slow tests, such as those with clusters of real agents or
-// the sandbox, and lets tests that mostly wait run in parallel.
+// Package longtest decides which tests run where. A test's name selects it:
+//
+//	TestName          go test ./...
+//	TestName_long     make test-long: real clusters, browsers, brokers and the sandbox
+//	TestName_upgrade  make upgrade-test, which builds the former releases
+//
+// Tests skip themselves only through this package or under -short, so each of them runs in CI.
 package longtest
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
 
-// Only skips the test unless LONG is set, as in `make test-long` and CI.
+// Only skips the test unless LONG is set, as in `make test-long`. The test's name must end in _long.
 func Only(t testing.TB) {
 	t.Helper()
+	requireSuffix(t, "_long")
 	if os.Getenv("LONG") == "" {
 		t.Skip("slow test: make test-long runs it")
 	}
+}
+
+// Former returns the executable of a former release, or skips the test unless LIVE_FORMER names one, as in
+// `make upgrade-test`. The test's name must end in _upgrade.
+func Former(t testing.TB) (program string) {
+	t.Helper()
+	requireSuffix(t, "_upgrade")
+	if program = os.Getenv("LIVE_FORMER"); program == "" {
+		t.Skip("needs a former release: make upgrade-test runs it")
+	}
+	return program
+}
+
+func requireSuffix(t testing.TB, suffix string) {
+	t.Helper()
+	if name, _, _ := strings.Cut(t.Name(), "/"); !strings.HasSuffix(name, suffix) {
+		t.Fatalf("nothing would run this test: rename it to %s%s", name, suffix)
+	}
+}
+
+// Missing ends a test that lacks a tool; why is an error or a text. `.ci/run help` lists the names of the tools.
+//
+// The test is skipped, except under .ci/run, which sets SKIP_LOG to a file. There it fails unless SKIP names the
+// tool, and the name is appended to the file.
+func Missing(t testing.TB, tool string, why any) {
+	t.Helper()
+	if log := os.Getenv("SKIP_LOG"); log != "" {
+		if !slices.Contains(strings.Split(os.Getenv("SKIP"), ","), tool) {
+			t.Fatalf("needs %s: %v; SKIP=%s runs without it", tool, why, tool)
+		}
+		if err := appendLine(log, tool); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Skipf("needs %s: %v", tool, why)
+}
+
+// NeedRoot calls [Missing] unless the test runs as root.
+func NeedRoot(t testing.TB) {
+	t.Helper()
+	if uid := os.Geteuid(); uid != 0 {
+		Missing(t, "root", fmt.Sprint("this is user ", uid))
+	}
+}
+
+func appendLine(path, line string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = f.WriteString(line + "\n")
+	return err
 }
 
 // SideBySide allows four parallel tests per processor. Call it first in TestMain of packages whose tests mostly

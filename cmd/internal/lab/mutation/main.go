@@ -1,8 +1,8 @@
 // Command mutation is a mutation tester. It injects small mistakes into the code and prints those that no test
 // catches: a dropped call or guard, an ignored error, a boundary that is off by one. It changes no file.
 //
-//	go run ./cmd/internal/lab/mutation ./cmd/internal/disk
-//	go run ./cmd/internal/lab/mutation -n 20 -tests ./cmd/internal/disk ./cmd/internal/durable
+//	go run ./cmd/internal/lab/mutation ./cmd/internal/machine/disk
+//	go run ./cmd/internal/lab/mutation -n 20 -tests ./cmd/internal/machine/disk ./cmd/internal/machine/durable
 //	go run ./cmd/internal/lab/mutation -since main -for 3m ./cmd/internal/...
 //	go run ./cmd/internal/lab/mutation -only "dropped: defer" ./cmd/internal/httpapi
 //

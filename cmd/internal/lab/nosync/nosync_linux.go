@@ -10,6 +10,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // inside is the environment variable that marks the process whose syncs fail.
@@ -22,7 +24,7 @@ func Test(t *testing.T, f func(t *testing.T, fail func())) {
 	if os.Getenv(inside) != "" {
 		f(t, func() {
 			if err := refuseSyncs(); err != nil {
-				t.Skip("the kernel does not support seccomp filters: ", err)
+				longtest.Missing(t, "kernel", "no seccomp filters: "+err.Error())
 			}
 		})
 		return

@@ -95,6 +95,8 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 	case *orrerypb.Request_Repair:
 		verb := map[bool]string{false: "retry", true: "done"}[b.Repair.GetDone()]
 		return post(fmt.Sprintf("/v1/executions/%d/%s", b.Repair.GetExecution(), verb), b.Repair.GetResults())
+	case *orrerypb.Request_Release:
+		return post(fmt.Sprintf("/v1/executions/%d/release", b.Release.GetExecution()), nil)
 	case *orrerypb.Request_WriteNamed:
 		return writeNamed(b.WriteNamed)
 	case *orrerypb.Request_StartBackfill:

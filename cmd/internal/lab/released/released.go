@@ -1,5 +1,5 @@
 // Package released checks that programs still offer everything that the releases did: commands, flags, keys
-// and routes, as listed in testdata/released.
+// and routes, as listed in internal/repotest/testdata/released.
 package released
 
 import (
@@ -12,16 +12,19 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Lines returns the lines of a list in testdata/released. The test must run below the root of the module.
+// folder holds the lists, relative to the root of the module.
+const folder = "internal/repotest/testdata/released"
+
+// Lines returns the lines of a list. The test must run below the root of the module.
 func Lines(t testing.TB, name string) []string {
 	t.Helper()
 	for up := "."; len(up) < 100; up = filepath.Join("..", up) {
-		text, err := os.ReadFile(filepath.Join(up, "testdata", "released", name))
+		text, err := os.ReadFile(filepath.Join(up, folder, name))
 		if err == nil {
 			return strings.Split(strings.TrimSpace(string(text)), "\n")
 		}
 	}
-	t.Fatalf("testdata/released/%s not found in any parent directory", name)
+	t.Fatalf("%s/%s not found in any parent directory", folder, name)
 	return nil
 }
 

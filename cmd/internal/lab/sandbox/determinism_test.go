@@ -41,8 +41,8 @@ func soon() func() bool {
 	return func() bool { asked++; return asked == enough }
 }
 
-// TestSameSeedSameRun checks that a run depends only on its seed, not on the host machine.
-func TestSameSeedSameRun(t *testing.T) {
+// TestSameSeedSameRun_long checks that a run depends only on its seed, not on the host machine.
+func TestSameSeedSameRun_long(t *testing.T) {
 	e := engine(t)
 	first := run(t, e, eventful, 1, sim.Options{Stop: soon()})
 	t.Logf("%v of virtual time, %d steps", first.Virtual, first.Steps)
@@ -98,12 +98,9 @@ func TestSameSeedSameRun(t *testing.T) {
 	})
 }
 
-// TestSameRunByNewMachineCode recompiles the guest, to check that a run does not depend on the cache.
-func TestSameRunByNewMachineCode(t *testing.T) {
+// TestSameRunByNewMachineCode_long recompiles the guest, to check that a run does not depend on the cache.
+func TestSameRunByNewMachineCode_long(t *testing.T) {
 	longtest.Only(t)
-	if testing.Short() {
-		t.Skip("compiles the guest, and -short")
-	}
 	path, err := guest.Build(context.Background(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -129,8 +126,8 @@ func TestSameRunByNewMachineCode(t *testing.T) {
 	}
 }
 
-// TestAStoppedRunLeavesNothing stops runs midway, and checks for leaked goroutines and guest memory.
-func TestAStoppedRunLeavesNothing(t *testing.T) {
+// TestAStoppedRunLeavesNothing_long stops runs midway, and checks for leaked goroutines and guest memory.
+func TestAStoppedRunLeavesNothing_long(t *testing.T) {
 	stopped := func() {
 		asked := 0
 		r := run(t, engine(t), eventful, 1, sim.Options{Stop: func() bool { asked++; return asked > 1 }})

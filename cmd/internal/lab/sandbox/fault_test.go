@@ -32,8 +32,8 @@ const (
 	toEnd = 2 * time.Second // for an agent to stop gracefully
 )
 
-// TestFaults checks the effect of each fault on production agents, and that all promises hold meanwhile.
-func TestFaults(t *testing.T) {
+// TestFaults_long checks the effect of each fault on production agents, and that all promises hold meanwhile.
+func TestFaults_long(t *testing.T) {
 	e := engine(t)
 	for line, holds := range map[string]func(t *testing.T, r finished){
 		"at 6s crash m4 for 3s": func(t *testing.T, r finished) {
@@ -90,8 +90,16 @@ func TestFaults(t *testing.T) {
 			again(t, r, "m4", 3*time.Second)
 		},
 		"at 6s disk-slow leader 1s for 3s": func(t *testing.T, r finished) {
-			if by := r.led(faultStart, r.Virtual); len(by) != 0 || len(r.moments(r.hit(), sim.Noted, "stepped down", faultStart, r.Virtual)) != 0 {
-				t.Errorf("a leader that waits for its disk loses the leadership, to %v", by)
+			if len(r.moments(r.hit(), sim.Said, "this server's disk is slow", faultStart, faultEnd)) == 0 {
+				t.Error("it does not say why it hands over")
+			}
+			if by := r.led(faultStart, r.Virtual); len(by) != 1 || strings.HasPrefix(by[0], r.hit()) {
+				t.Errorf("it handed over to %v", by)
+			}
+		},
+		"at 6s disk-slow m1, m2, m3 500ms for 3s": func(t *testing.T, r finished) {
+			if by := r.led(faultStart, r.Virtual); len(by) != 0 {
+				t.Errorf("a leader that waits for its disk, as all do, loses the leadership to %v", by)
 			}
 			before, meanwhile := r.commits(3*time.Second, faultStart), r.commits(faultStart, faultEnd)
 			if before < 8 || meanwhile < 1 || meanwhile > 4 {

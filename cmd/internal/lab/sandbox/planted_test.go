@@ -114,8 +114,8 @@ func TestAnAgentThatDoesNotStop(t *testing.T) {
 	}
 }
 
-// TestUpgradeFromAnotherGuest starts with the guest that was given as the previous release.
-func TestUpgradeFromAnotherGuest(t *testing.T) {
+// TestUpgradeFromAnotherGuest_long starts with the guest that was given as the previous release.
+func TestUpgradeFromAnotherGuest_long(t *testing.T) {
 	r := run(t, &Engine{guest: engine(t).guest, old: planted(t)}, "members 1 server\ntag m1 do=obey\nlasts 10s\nat 3s upgrade m1 for 1s\n", 1, sim.Options{Keep: true})
 	if len(r.moments("m1", sim.Said, "planted", 0, time.Second)) != 1 || len(r.moments("m1", sim.Said, "agent started", 0, 3*time.Second)) != 0 {
 		t.Error("the cluster does not start with the previous release")
@@ -129,8 +129,8 @@ func TestUpgradeFromAnotherGuest(t *testing.T) {
 	}
 }
 
-// TestInvalidGuestFile checks that the error names the file.
-func TestInvalidGuestFile(t *testing.T) {
+// TestInvalidGuestFile_long checks that the error names the file.
+func TestInvalidGuestFile_long(t *testing.T) {
 	longtest.Only(t)
 	junk := filepath.Join(t.TempDir(), "old.wasm")
 	if err := os.WriteFile(junk, []byte("\x00asm\x01\x00\x00\x00 and more"), 0o644); err != nil {

@@ -11,10 +11,10 @@ import (
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
-// TestStartsWithLateGossip bootstraps a cluster with three of five servers, which start in any order. At first,
+// TestStartsWithLateGossip_long bootstraps a cluster with three of five servers, which start in any order. At first,
 // gossip splits them into two groups that share one server. In the end there is one cluster, with one state from the
 // first entry on.
-func TestStartsWithLateGossip(t *testing.T) {
+func TestStartsWithLateGossip_long(t *testing.T) {
 	guest := engine(t).guest
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed+1), func(t *testing.T) {

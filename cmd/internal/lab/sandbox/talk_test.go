@@ -7,9 +7,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
-// TestEncryptedSegmentsAreNamed checks that the trace distinguishes raft's segments from other member traffic, even
+// TestEncryptedSegmentsAreNamed_long checks that the trace distinguishes raft's segments from other member traffic, even
 // with encryption.
-func TestEncryptedSegmentsAreNamed(t *testing.T) {
+func TestEncryptedSegmentsAreNamed_long(t *testing.T) {
 	for _, ciphered := range []bool{false, true} {
 		seed := uint64(1)
 		for (firstSecret(netsim.Stream(seed, "secret")) != "") != ciphered {

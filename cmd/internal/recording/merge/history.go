@@ -154,9 +154,9 @@ func (r *Run) beginsBeforeStart(index uint64) bool {
 	return false
 }
 
-// An entry older than stale was probably reapplied after a restart, because commits are faster. The leader's
-// timestamp is used instead.
-const stale = 250 * time.Millisecond
+// An entry that is older than maxCommitDelay was probably reapplied after a restart, because commits are
+// faster. The leader's timestamp is used instead.
+const maxCommitDelay = 250 * time.Millisecond
 
 // commit applies the recorded log to state.
 func (r *Run) commit(h *promise.History, state *store.State, start time.Duration) {
@@ -194,7 +194,7 @@ func (r *Run) stamp(commits []promise.Commit) {
 	for i := len(commits) - 1; i >= 0; i-- {
 		c := &commits[i]
 		stepped -= stepOf(c)
-		late := stale
+		late := maxCommitDelay
 		if !r.ledBy(r.entries[c.Index]) {
 			late = 0
 		}

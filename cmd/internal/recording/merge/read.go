@@ -271,7 +271,7 @@ func (r *Run) attemptBegun(l *Life, at, jumped time.Duration, e actors.AttemptBe
 	r.processes[processKey{l.Member, e.Fence}], r.started = p, append(r.started, p)
 }
 
-// ordered adds what a process was told. order is nil if no recording has it.
+// ordered adds the details of a process from its RunAttempt, which is nil if no recording has it.
 func (p *process) ordered(order *orrerypb.RunAttempt) {
 	p.Exclusive, p.Date = order.GetExclusive(), orrery.Date(order.GetDate())
 	p.Cause, p.Params = orrery.CauseKind(order.GetCause()), order.GetParams().GetPlain()
@@ -289,7 +289,8 @@ func (r *Run) attemptEnded(l *Life, at time.Duration, e actors.AttemptEnded) {
 	}
 }
 
-// within moves a process between its order and its report, if the clock of its result jumped in between.
+// within moves the times of a process to lie between its RunAttempt and its report, if its member's
+// clock jumped in between.
 func (p *process) within(from, to time.Duration) {
 	if p.Started < from-usualSkew || p.Ended > to+usualSkew {
 		p.Started, p.Ended = from, max(from, min(from+p.Ended-p.Started, to))

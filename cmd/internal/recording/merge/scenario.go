@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/script"
 )
 
-// settling is how much earlier than the recorded run its scenario starts, to elect a leader and create the jobs.
-const settling = 15 * time.Second
+// leadTime is how much earlier than the recorded run its scenario starts, to elect a leader and create the jobs.
+const leadTime = 15 * time.Second
 
 // setUp is the period at the start of a log in which new jobs count as the cluster's initial jobs.
 const setUp = 30 * time.Second
@@ -32,7 +32,7 @@ func (r *Run) Scenario() *scenario.Scenario {
 	h, _ := r.History()
 	w := &writer{history: h, start: h.Opening.At, members: map[string]scenario.Target{}, jobs: map[string]bool{}, seen: map[string]*behavior{}}
 	if len(h.Opening.Jobs) > 0 {
-		w.start -= settling
+		w.start -= leadTime
 	}
 	if len(h.Commits) == 0 && len(r.Lives) > 0 {
 		w.start = r.Lives[0].from
@@ -266,7 +266,7 @@ func (w *writer) faults() {
 		if line.Verb != scenario.TransferLeader {
 			line.Targets = []scenario.Target{w.members[f.Members[0]]}
 			if slices.ContainsFunc(w.history.Leaders, func(l promise.Leadership) bool {
-				return l.Member == f.Members[0] && l.From <= f.From && f.From <= l.To+frozen
+				return l.Member == f.Members[0] && l.From <= f.From && f.From <= l.To+minPause
 			}) {
 				line.Targets[0] = scenario.Leader
 			}
@@ -278,11 +278,11 @@ func (w *writer) faults() {
 	}
 }
 
-// Members send heartbeats every second. One that took no step for frozen was paused. One that ran but received
-// nothing for deaf was partitioned, provided that there was a leader.
+// Members send heartbeats every second. A member that took no step for minPause was paused. A member
+// that ran but received nothing for minPartition was partitioned, provided that there was a leader.
 const (
-	frozen = 2500 * time.Millisecond
-	deaf   = 6 * time.Second
+	minPause     = 2500 * time.Millisecond
+	minPartition = 6 * time.Second
 )
 
 // gap is a period in which a member took no step, or received nothing.
@@ -293,7 +293,7 @@ type gap struct {
 
 // alive records a step of the agent.
 func (l *Life) alive(at time.Duration) {
-	if at-l.to > frozen {
+	if at-l.to > minPause {
 		l.gaps = append(l.gaps, gap{"pause", l.to, at})
 		l.heard = max(l.heard, at) // a paused member cannot receive
 	}
@@ -302,7 +302,7 @@ func (l *Life) alive(at time.Duration) {
 
 // received records a message from another member.
 func (l *Life) received(at time.Duration) {
-	if at-l.heard > deaf {
+	if at-l.heard > minPartition {
 		l.gaps = append(l.gaps, gap{"partition", l.heard, at})
 	}
 	l.heard = max(l.heard, at)
@@ -321,7 +321,7 @@ func (r *Run) faults() (faults []promise.Fault, crashes []promise.Crash) {
 		if i+1 < len(r.Lives) && r.Lives[i+1].Member == l.Member {
 			again = max(l.to, r.Lives[i+1].from)
 		}
-		if again < 0 && l.to > end-2*frozen || l.Outcome == nil {
+		if again < 0 && l.to > end-2*minPause || l.Outcome == nil {
 			continue // still running, or unknown
 		}
 		crashes = append(crashes, promise.Crash{Member: l.Member, At: l.to})
@@ -363,9 +363,9 @@ func (r *Run) handovers(others []promise.Fault) (lost []promise.Fault) {
 	end := r.end()
 	for _, l := range r.leaderships() {
 		explained := func(f promise.Fault) bool {
-			return slices.Contains(f.Members, l.Member) && f.From <= l.To+frozen && (f.To < 0 || f.To >= l.To-frozen)
+			return slices.Contains(f.Members, l.Member) && f.From <= l.To+minPause && (f.To < 0 || f.To >= l.To-minPause)
 		}
-		if l.To < end-frozen && !slices.ContainsFunc(others, explained) {
+		if l.To < end-minPause && !slices.ContainsFunc(others, explained) {
 			lost = append(lost, promise.Fault{Verb: "transfer-leader", Text: "transfer-leader", Members: []string{l.Member}, From: l.To, To: l.To})
 		}
 	}

@@ -6,6 +6,7 @@ import { h } from "./dom.js";
 import { team } from "./navigation.js";
 import { panel } from "./panel.js";
 import { editAddress, empty, executionAddress, jobLink, newAddress, period } from "./parts.js";
+import { pauseIn } from "./phrases.js";
 import { plural } from "./time.js";
 
 /** @typedef {import("../api").NamedView} NamedView */
@@ -45,7 +46,7 @@ const claim = ({ job, execution, amount }) => h("a", { href: executionAddress(jo
 /** @param {NamedView} view */
 function row({ kind, name, definition, text, warnings, users = [], all_users: all = 0, window, usage, by }) {
   /** @param {string} user a job, or "pause NAME" */
-  const link = (user) => (user.startsWith("pause ") ? h("a", { href: editAddress("pause", user.slice(6)) }, user) : jobLink(user));
+  const link = (user) => (pauseIn(user) ? h("a", { href: editAddress("pause", pauseIn(user)) }, user) : jobLink(user));
   return h("li", { "data-key": name, "data-row": true },
     h("a", { href: editAddress(kind, name) }, name),
     kind === "pause" && h("span", { class: "end soft" }, window?.active ? resumeButton(name) : window ? definition.schedule && period(window) : "ended"),

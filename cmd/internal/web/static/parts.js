@@ -2,6 +2,7 @@
 
 import { toast } from "./dialog.js";
 import { escaped, h, s } from "./dom.js";
+import { isWithheld, pieces, reasonParts } from "./phrases.js";
 import { hindrance, identified, me } from "./state.js";
 import { ago, digits, full, instant, lasted, span, until, when, zone } from "./time.js";
 
@@ -60,7 +61,7 @@ export const stateLabel = (state) => words[state] ?? ["·", state];
 
 const reasons = /** @type {Record<string, string>} */ ({
   timeout: "timed out", deadline: "past its deadline", start_deadline: "too late to start", user: "cancelled by hand", replaced: "replaced by a newer run",
-  overlap: "an earlier run had not ended", queue_full: "the queue was full", misfire: "missed its due time", paused: "it was due in a pause",
+  overlap: "an earlier run had not ended", queue_full: "the queue was full", piled_up: "too many runs were waiting", misfire: "missed its due time", paused: "it was due in a pause",
   disabled: "the job was disabled", deleted: "the job was deleted", cut_off: "its member lost the leader", silent: "its member stopped responding",
   restarted: "its member was restarted", refused: "its member refused it", shutdown: "its member was stopped", start_failed: "it could not be started", unplaced: "no matching member",
   early: "before its starts_at", over: "the job had expired or was done", restored: "a backup was restored", unmet: "it waited too long for other jobs",
@@ -72,8 +73,8 @@ const reasons = /** @type {Record<string, string>} */ ({
  * @param {{reason?: string, exit_code?: number}} execution
  */
 export function reasonText({ reason = "", exit_code }) {
-  const [code, ...detail] = reason.split(": ");
-  if (detail.length) return detail.join(": ");
+  const { code, words: detail } = reasonParts(reason);
+  if (detail) return detail;
   if (code === "exit") return exit_code === undefined ? "an exit code" : `exit code ${exit_code}`;
   return reasons[code] ?? code;
 }
@@ -83,9 +84,9 @@ export function reasonText({ reason = "", exit_code }) {
  * @param {string} text
  * @returns {Child}
  */
-export const timed = (text) => text.split(/(\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ|execution \d+)/).map((part, i) => {
-  if (i % 2 === 0) return part;
-  return part.startsWith("execution") ? h("a", { href: `#/executions/${part.slice(10)}` }, part) : time(part.replace(" ", "T"));
+export const timed = (text) => pieces(text).map((piece) => {
+  if (piece.at) return time(piece.at);
+  return piece.execution ? h("a", { href: `#/executions/${piece.execution}` }, piece.text) : piece.text;
 });
 
 /**
@@ -145,7 +146,7 @@ export const notStartable = (job) => (job.executor === "elsewhere" ? "The job ru
  * @param {string} name
  * @param {() => void} [onclick]
  */
-export const jobLink = (name, onclick) => (name.includes(" ") ? h("span", null, name) : h("a", { href: jobAddress(name), onclick }, name));
+export const jobLink = (name, onclick) => (isWithheld(name) ? h("span", null, name) : h("a", { href: jobAddress(name), onclick }, name));
 
 /** @param {string} job */
 export const jobAddress = (job, below = "") => `#/jobs/${encodeURIComponent(job)}${below}`;

@@ -94,7 +94,7 @@ func (c *client) step(s scenario.Step) {
 		c.ask(script.Put(c.world.definition(s.Job, s.Put)), script.Patience)
 	case scenario.StepCancel:
 		c.cancel(s.Job)
-	case scenario.StepCancelBackfill, scenario.StepRepair:
+	case scenario.StepCancelBackfill, scenario.StepRepair, scenario.StepRelease:
 		if r := script.Found(s, c.ask(script.Lookup(s), script.Patience)); r != nil {
 			c.cancelling = s.Job
 			c.ask(r, script.Patience)

@@ -53,13 +53,10 @@ func parse(t *testing.T, text string) *scenario.Scenario {
 	return s
 }
 
-// TestAScenarioIsRunAndChecked runs a scenario and plants an unassigned process, which must break one
+// TestAScenarioIsRunAndChecked_long runs a scenario and plants an unassigned process, which must break one
 // promise. Having no date, it may also break waits.
-func TestAScenarioIsRunAndChecked(t *testing.T) {
+func TestAScenarioIsRunAndChecked_long(t *testing.T) {
 	longtest.Only(t)
-	if testing.Short() {
-		t.Skip("it takes minutes")
-	}
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -100,11 +97,8 @@ func TestAScenarioIsRunAndChecked(t *testing.T) {
 	}
 }
 
-func TestARunCanBeStopped(t *testing.T) {
+func TestARunCanBeStopped_long(t *testing.T) {
 	longtest.Only(t)
-	if testing.Short() {
-		t.Skip("it needs real processes")
-	}
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -170,22 +170,23 @@ func (n *nemesis) Restore(name string) { n.cluster.Links.EndFault(name) }
 func (n *nemesis) Heal() {
 	n.cluster.Links.HealAll()
 	n.healMembers(n.Members())
+	n.edit(func(h *promise.History) { h.EndFaults(n.now(), func(string) bool { return true }) })
 }
 
 func (n *nemesis) HealCore(core []string) {
 	n.injector.Stop()
 	n.cluster.Links.Heal(live.Pairs(core, core)...)
 	n.healMembers(core)
-	n.edit(func(h *promise.History) { h.Core = core })
+	working := slices.DeleteFunc(slices.Clone(n.Members()), func(name string) bool { return !n.Up(name) || n.Outdated(name) })
+	n.edit(func(h *promise.History) {
+		h.HealCore(n.now(), core, func(name string) bool { return !slices.Contains(working, name) })
+	})
 	n.markHealed()
 }
 
 func (n *nemesis) healMembers(names []string) {
 	n.each(n.Members(), (*machine).endNamesake)
 	n.each(names, (*machine).heal)
-	n.edit(func(h *promise.History) {
-		h.EndFaults(n.now(), func(member string) bool { return slices.Contains(names, member) })
-	})
 }
 
 func (n *nemesis) Inject(f scenario.Fault) {

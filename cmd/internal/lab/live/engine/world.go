@@ -57,8 +57,8 @@ type world struct {
 	hashes  []promise.StateHash // of the servers' states at the end
 }
 
-// calmMargin is how long a run continues beyond the limit of the promise calm, so that there is a calm period to check.
-const calmMargin = 15 * time.Second
+// calmMargin is how long a run continues beyond the limit of the promise cluster-settles, so that there is a calm period to check.
+const calmMargin = 30 * time.Second
 
 // Run runs s with a seed and checks the promises. It returns an error if s cannot be run or the
 // engine failed; broken promises are in the Result. If ctx ends, the run stops early and is checked
@@ -97,7 +97,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*world, error) {
 	w.cluster = cluster
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.jobs = script.JobsOf(w.scenario)
-	w.history = &promise.History{Config: script.Config(w.scenario)}
+	w.history = &promise.History{Config: script.Config(w.scenario), RealTime: true}
 	for _, m := range cluster.Members() {
 		w.machines[m.Name] = &machine{Member: m, world: w}
 		w.history.Members = append(w.history.Members, promise.Member{

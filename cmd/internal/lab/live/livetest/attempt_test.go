@@ -77,7 +77,7 @@ func TestAttemptOutlivesTheLeaderItRunsOn(t *testing.T) {
 	c.once("survivor", c.ended("survivor"))
 }
 
-func TestAttemptOutlivesAnUpgrade(t *testing.T) {
+func TestAttemptOutlivesAnUpgrade_long(t *testing.T) {
 	longtest.Only(t)
 	build(t) // or skips
 	next := live.Build{Version: "next", Race: race}
@@ -108,8 +108,8 @@ func TestAttemptOutlivesAnUpgrade(t *testing.T) {
 	})
 }
 
-// TestAttempts covers the member failures that make attempts lost.
-func TestAttempts(t *testing.T) {
+// TestAttempts_long covers the member failures that make attempts lost.
+func TestAttempts_long(t *testing.T) {
 	longtest.Only(t)
 	c := newWorkshop(t, 7, lostAfter)
 	on := func(t *testing.T) *cluster { return &cluster{c.Cluster, t, c.job} }
@@ -167,22 +167,18 @@ func TestAttempts(t *testing.T) {
 }
 
 // A worker loses power just before a job without retries is started. The other worker runs it, as the first attempt.
-func TestNoAttemptGoesToADeadMember(t *testing.T) {
+func TestNoAttemptGoesToADeadMember_long(t *testing.T) {
 	longtest.Only(t)
 	c := newWorkshop(t, 2, longAfter)
 	jobs := []string{"one", "two", "three", "four"} // so that the dead worker is the first choice for some
 	for _, job := range jobs {
 		c.long(job, "pair", "a:1", 0, "1s")
 	}
-	c.long("both", "pair", "a", 0, "0s")
-	c.eventually("both workers take work", func() error {
-		before := len(of(c.lines(), "both", ledger.Begin))
-		c.run("both")
-		if c.ended("both"); len(of(c.lines(), "both", ledger.Begin)) < before+2 {
-			return fmt.Errorf("one of them ran nothing")
-		}
-		return nil
-	})
+	for _, worker := range []string{"m4", "m5"} { // both take work
+		c.long("on-"+worker, "who", worker, 0, "0s")
+		c.run("on-" + worker)
+		c.once("on-"+worker, c.ended("on-"+worker))
+	}
 	if err := c.Member("m4").PowerLoss(); err != nil {
 		t.Fatal(err)
 	}

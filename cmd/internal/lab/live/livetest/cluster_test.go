@@ -16,11 +16,18 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // patience is longer than any step takes on a busy machine. An attempt is lost after half a minute, and each election
 // restarts that time.
 const patience = 3 * time.Minute
+
+// Only tests whose clusters mostly wait for the clock are parallel. The others have the machine to themselves.
+func TestMain(m *testing.M) {
+	longtest.SideBySide()
+	m.Run()
+}
 
 var programs = sync.OnceValues(func() (live.Programs, error) {
 	return live.Build{Race: race}.Make(context.Background())

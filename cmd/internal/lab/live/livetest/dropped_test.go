@@ -14,15 +14,16 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestWritesOfAFormerReleaseThatVersion6Dropped upgrades a server to the release with version 6, which refuses a job
+// TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade upgrades a server to the release with version 6, which refuses a job
 // of its log, and then to this one. LIVE_SIXTH is the executable of that release.
-func TestWritesOfAFormerReleaseThatVersion6Dropped(t *testing.T) {
-	former, sixth := os.Getenv("LIVE_FORMER"), os.Getenv("LIVE_SIXTH")
-	if former == "" || sixth == "" || former == sixth {
-		t.Skip("it needs two releases: run make upgrade-test")
+func TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade(t *testing.T) {
+	former, sixth := longtest.Former(t), os.Getenv("LIVE_SIXTH")
+	if sixth == "" || former == sixth {
+		t.Fatal("LIVE_FORMER and LIVE_SIXTH must name two releases")
 	}
 	for name, backup := range map[string]bool{"from the log": false, "after a backup": true} {
 		t.Run(name, func(t *testing.T) {

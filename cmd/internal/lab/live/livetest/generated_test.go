@@ -12,9 +12,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestAGeneratedClient generates a client from a member's /openapi.json, without edits or options, and runs the program
+// TestAGeneratedClient_long generates a client from a member's /openapi.json, without edits or options, and runs the program
 // in testdata/generated with it. That is a separate module, so the generator is no dependency of ours.
-func TestAGeneratedClient(t *testing.T) {
+func TestAGeneratedClient_long(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 1, Direct: true})
 	member, dir := c.up(), t.TempDir()

@@ -115,8 +115,8 @@ func TestAgentsRefuseToStart(t *testing.T) {
 	})
 }
 
-// TestGarbageChangesNothing sends a member data that no member or client would.
-func TestGarbageChangesNothing(t *testing.T) {
+// TestGarbageChangesNothing_long sends a member data that no member or client would.
+func TestGarbageChangesNothing_long(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 1, Direct: true, Settings: map[string]any{
 		"api-token": []string{"tester:admin:" + sha256Hex("right")},
@@ -229,8 +229,8 @@ func TestGarbageChangesNothing(t *testing.T) {
 	})
 }
 
-// TestStrangersStayOut has an agent with another key try to join.
-func TestStrangersStayOut(t *testing.T) {
+// TestStrangersStayOut_long has an agent with another key try to join.
+func TestStrangersStayOut_long(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 1, Agents: 1, Direct: true, Own: map[string]map[string]any{
 		"m2": {"encrypt": "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="},

@@ -14,11 +14,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
 )
 
-// TestDuplicateMemberName starts a second agent with the leader's name, first without data and then as a clone of its machine.
+// TestDuplicateMemberName_long starts a second agent with the leader's name, first without data and then as a clone of its machine.
 // The agent does no harm, its health check says why it does not serve, and it exits.
-func TestDuplicateMemberName(t *testing.T) {
+func TestDuplicateMemberName_long(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Direct: true, Settings: map[string]any{"log-level": "info"}})
 	s := newSink(t)
@@ -70,11 +71,33 @@ func TestDuplicateMemberName(t *testing.T) {
 	c.complete(s, jobs, begin, time.Now())
 }
 
-// TestAnotherMachineTakesTheName freezes a worker's agent while its jobs run, and starts an empty machine with its name.
-// No second process of a job runs beside the first.
-func TestAnotherMachineTakesTheName(t *testing.T) {
+// setIncarnation makes the next agent of a member follow one that started at a time.
+func setIncarnation(t *testing.T, m *live.Member, at time.Time) {
+	t.Helper()
+	dir, err := disk.Open(m.DataDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = dir.Incarnation(at)
+	if err = errors.Join(err, dir.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestAnotherMachineTakesTheName_long freezes a worker's agent while its jobs run, and starts an empty machine with its name.
+// No second process of a job runs beside the first, although both agents start with the same incarnation, as they do
+// within one second.
+func TestAnotherMachineTakesTheName_long(t *testing.T) {
 	longtest.Only(t)
 	c := newWorkshop(t, 1, lostAfter)
+	ahead := time.Now().Add(time.Hour)
+	if err := c.Member("m4").Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	setIncarnation(t, c.Member("m4"), ahead)
+	if err := c.Member("m4").Start(); err != nil {
+		t.Fatal(err)
+	}
 	c.long("leased", "who", "m4", 2, "20s")
 	c.put(api.Job{
 		Name: "waits", Schedule: "@manually", Tags: map[string]string{"who": "m4"}, Executor: "shell", ExecutorConfig: c.command("takes=1h"),
@@ -88,6 +111,7 @@ func TestAnotherMachineTakesTheName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	setIncarnation(t, successor, ahead)
 	advice := fmt.Sprintf("make sure that machine is off, then run orrery execution cancel %d", id)
 	c.eventually("status asks for a decision", func() error {
 		if !successor.Up() { // it is refused until gossip has given the frozen one up

@@ -14,11 +14,11 @@ import (
 )
 
 // A job whose executor is a plugin runs on the member that has it.
-func TestAMemberOffersItsPlugins(t *testing.T) {
+func TestAMemberOffersItsPlugins_long(t *testing.T) {
 	longtest.Only(t)
 	folder := t.TempDir()
 	program := filepath.Join(folder, "orrery-executor-greet")
-	if said, err := exec.Command("go", "build", "-o", program, "github.com/orrery-scheduler/orrery/cmd/internal/plugin/example").CombinedOutput(); err != nil {
+	if said, err := exec.Command("go", "build", "-o", program, "github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin/example").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}
 	c := newCluster(t, live.Options{Servers: 1, Agents: 2, Own: map[string]map[string]any{"m3": {"plugin-dir": folder}}})

@@ -20,9 +20,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// TestRealRecordingsReplay runs jobs on three servers and an agent, and kills and restarts the
+// TestRealRecordingsReplay_long runs jobs on three servers and an agent, and kills and restarts the
 // leader. Every life of every agent must replay without a difference.
-func TestRealRecordingsReplay(t *testing.T) {
+func TestRealRecordingsReplay_long(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Agents: 1, Direct: true, Settings: map[string]any{"http-rate": 0, "recording": "2MB"}})
 	s := newSink(t)
@@ -68,13 +68,15 @@ func TestRealRecordingsReplay(t *testing.T) {
 	}
 }
 
-// TestRecordingsAreJudgedLikeTheirCluster checks that the recordings get the same verdicts as the history observed
+// TestRecordingsAreJudgedLikeTheirCluster_long checks that the recordings get the same verdicts as the history observed
 // from outside, under leader crashes, partitions and failing attempts.
-func TestRecordingsAreJudgedLikeTheirCluster(t *testing.T) {
+func TestRecordingsAreJudgedLikeTheirCluster_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	programs := build(t)
 	for _, name := range []string{"leader-failover", "partition", "retry"} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			text, err := scenarios.Files.ReadFile(name + ".scenario")
 			if err != nil {
 				t.Fatal(err)
@@ -96,7 +98,8 @@ func TestRecordingsAreJudgedLikeTheirCluster(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			recorded := merge.Read(recording.Lives(parts), recording.Options{}, nil, func() bool { return true }).Judge()
+			run := merge.Read(recording.Lives(parts), recording.Options{}, nil, func() bool { return true })
+			recorded := run.Judge()
 			judged := 0
 			for _, v := range recorded.Verdicts {
 				i := slices.IndexFunc(seen.Verdicts, func(other promise.Verdict) bool { return other.Promise == v.Promise })
@@ -110,6 +113,9 @@ func TestRecordingsAreJudgedLikeTheirCluster(t *testing.T) {
 			}
 			if judged < 10 {
 				t.Errorf("only %d promises were judged", judged)
+				for _, l := range run.Lives {
+					t.Log("error of a replay:", l.Err)
+				}
 			}
 		})
 	}

@@ -14,13 +14,14 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 )
 
-// TestClusterMatchesRehearsal rehearses a busy minute and then runs it on real agents. The same due times run,
+// TestClusterMatchesRehearsal_long rehearses a busy minute and then runs it on real agents. The same due times run,
 // and the same are skipped because a member is full or an earlier execution still runs.
-func TestClusterMatchesRehearsal(t *testing.T) {
+func TestClusterMatchesRehearsal_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newCluster(t, live.Options{
 		Servers: 1, Agents: 1, Tags: map[string]map[string]string{"m1": {"who": "m1"}, "m2": {"who": "m2"}},
 		Own: map[string]map[string]any{"m1": {"slots": 8}, "m2": {"slots": 1}},

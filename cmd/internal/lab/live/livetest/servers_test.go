@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -18,9 +17,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestServersFailAndReturn kills the majority, then all servers, and then moves a server to another address. Jobs are
+// TestServersFailAndReturn_long kills the majority, then all servers, and then moves a server to another address. Jobs are
 // due every second throughout, and no due time is lost or duplicated.
-func TestServersFailAndReturn(t *testing.T) {
+func TestServersFailAndReturn_long(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Agents: 1, Tags: map[string]map[string]string{"m4": {"role": "work"}}})
 	s := newSink(t)
@@ -114,12 +113,10 @@ func (c *cluster) other(some ...*live.Member) *live.Member {
 	return nil
 }
 
-// TestFullDiskOfAFollower checks that the cluster keeps working, and that the follower recovers once it has space again.
-func TestFullDiskOfAFollower(t *testing.T) {
+// TestFullDiskOfAFollower_long checks that the cluster keeps working, and that the follower recovers once it has space again.
+func TestFullDiskOfAFollower_long(t *testing.T) {
 	longtest.Only(t)
-	if os.Geteuid() != 0 {
-		t.Skip("separate disks need root")
-	}
+	longtest.NeedRoot(t) // for separate disks
 	c := newCluster(t, live.Options{Servers: 3, Disk: 128 << 20})
 	leader := c.up()
 	c.put(api.Job{Name: "beat", Schedule: "@every 1s", Executor: "shell", ExecutorConfig: c.command()})
@@ -162,9 +159,9 @@ func (c *cluster) callOn(m *live.Member, method, path string, body any) {
 	c.eventually(method+" "+path, func() error { return m.Call(c.t.Context(), method, path, body, nil) })
 }
 
-// TestRollingRestartLosesNothing restarts each member gracefully, under jobs without retries. No attempt may be
+// TestRollingRestartLosesNothing_long restarts each member gracefully, under jobs without retries. No attempt may be
 // assigned to a member that is shutting down.
-func TestRollingRestartLosesNothing(t *testing.T) {
+func TestRollingRestartLosesNothing_long(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Agents: 2, Direct: true})
 	s := newSink(t)

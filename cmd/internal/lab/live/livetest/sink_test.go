@@ -61,7 +61,7 @@ func (s *sink) after(moment time.Time) (arrival, bool) {
 	return arrival{}, false
 }
 
-// lost and doubled are the violations of "each due time once" among the due times of periodic jobs in a window.
+// breaches returns the violations of "each due time once" among the due times of periodic jobs in a window.
 func (s *sink) breaches(jobs []string, every time.Duration, from, to time.Time) (found []string) {
 	byJob := map[string][]arrival{}
 	for _, a := range s.all() {

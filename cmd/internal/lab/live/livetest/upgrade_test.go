@@ -17,16 +17,14 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestUpgradeOfAFormerRelease upgrades a cluster of an earlier release server by server, while jobs run and others
+// TestUpgradeOfAFormerRelease_upgrade upgrades a cluster of an earlier release server by server, while jobs run and others
 // are written. Halfway it rolls back once. LIVE_FORMER is that release's executable, as `make upgrade-test` builds
 // it.
-func TestUpgradeOfAFormerRelease(t *testing.T) {
-	former := os.Getenv("LIVE_FORMER")
-	if former == "" {
-		t.Skip("LIVE_FORMER names no program: run make upgrade-test")
-	}
+func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
+	former := longtest.Former(t)
 	c := newCluster(t, live.Options{Servers: 3, Agents: 1, Tags: map[string]map[string]string{"m1": {"who": "m1"}, "m4": {"who": "m4"}}})
 	present := build(t).Agent
 	for _, m := range c.Members() {

@@ -94,7 +94,7 @@ func TestOurOwnSources(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"zoneinfo.zip", "cmd/internal/network/network.go", "cmd/internal/lab/sandbox/guest/patch.go"} {
+	for _, want := range []string{"internal/schedule/zoneinfo.zip", "cmd/internal/machine/network/network.go", "cmd/internal/lab/sandbox/guest/patch.go"} {
 		if !files[filepath.FromSlash(want)] {
 			t.Errorf("%s is not among the sources of the guest", want)
 		}

@@ -24,11 +24,8 @@ import (
 
 // A guest's bbolt loses nothing that it reported as durable, whenever the power fails and whatever happened to
 // unsynced data. Unpatched bbolt can read the resulting file.
-func TestPatchedBboltSurvivesPowerLoss(t *testing.T) {
+func TestPatchedBboltSurvivesPowerLoss_long(t *testing.T) {
 	longtest.Only(t)
-	if testing.Short() {
-		t.Skip("compiles a guest")
-	}
 	done := runRecords(t)
 	chance := rand.New(rand.NewPCG(1, 2))
 	path := filepath.Join(t.TempDir(), "records.db")

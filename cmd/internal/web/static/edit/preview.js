@@ -5,6 +5,7 @@ import { changes } from "../diff.js";
 import { h, show } from "../dom.js";
 import { dueTimes, zoneOf } from "../job/due.js";
 import { editAddress, jobTable, time } from "../parts.js";
+import { placed } from "../phrases.js";
 import { heldRuns } from "../resume.js";
 import { clock, instant, plural } from "../time.js";
 
@@ -147,16 +148,6 @@ function moves({ moves: listed = [], all_moves: all = 0 }) {
  * @returns {Mistake[]}
  */
 export const mistakesOf = (problem) => (problem.more.errors?.length ? problem.more.errors : problem.message.split("\n").map(placed));
-
-/**
- * placed extracts the position from a message.
- * @param {string} message
- * @returns {Mistake}
- */
-function placed(message) {
-  const found = /\bline (\d+)(?:, column (\d+))?:?\s*/.exec(message);
-  return found ? { line: Number(found[1]), column: Number(found[2]) || undefined, message: message.replace(found[0], "") } : { message };
-}
 
 /** @typedef {import("../../api").Crowd} Crowd */
 

@@ -78,7 +78,7 @@ function bars(x, now) {
   /** @param {number} from @param {number} to @param {string} state @param {string} caption @param {import("../dom.js").Child} [text] */
   const add = (from, to, state, caption, text) => { if (to > from) all.push({ from, to, state, caption: `${caption} ${span((to - from) / 1000)}`, text }); };
   const created = ms(x.created_at);
-  if (ms(x.due)) add(ms(x.due), created, "late", "Waited for a leader for");
+  if (ms(x.due) && !x.backfill && !x.repairs) add(ms(x.due), created, "late", "Waited for a leader or a pause for");
   let at = created;
   const attempts = x.attempts ?? [];
   attempts.forEach((attempt, i) => {

@@ -186,7 +186,7 @@ function barsOf(run) {
 function makeBars(run, job) {
   const short = run.state === "skipped" && run.to - run.from < late;
   const to = short ? run.from : run.to || Date.now();
-  const due = run.part.due ? new Date(run.part.due).getTime() : run.from;
+  const due = run.part.due && !run.part.backfill && !run.part.repairs ? new Date(run.part.due).getTime() : run.from;
   const why = reasonText(run.part);
   const caption = `${stateLabel(run.state)[1]}${why && `: ${why}`}, ${when(new Date(run.from))}${run.state === "skipped" ? "" : `, ${span((to - run.from) / 1000)}`}`;
   const bar = { from: run.from, to, state: run.state, caption, href: executionAddress(job, String(run.id)) };

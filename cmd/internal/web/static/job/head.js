@@ -8,6 +8,7 @@ import { go } from "../navigation.js";
 import { describeNotify } from "../notifications.js";
 import { plain } from "../output/ansi.js";
 import { action, dueIn, executionAddress, isBad, isOpen, jobAddress, jobLink, lasting, linked, notStartable, reasonText, scopeOf, streak, time, undoable } from "../parts.js";
+import { ownOutput } from "../phrases.js";
 import { schedule } from "../time.js";
 import { runsOf } from "./runs.js";
 
@@ -64,8 +65,7 @@ export function head(summary, refresh) {
  * @param {Summary["failing"]} failing
  */
 function lastOutput(x, failing) {
-  const own = x.output.replace(/^.*; output:\n/, ""); // the API puts the reason first
-  const lines = own.split("\n").map((line) => plain(line).slice(0, lineLength)).filter((line) => line.trim()).slice(-lastLines);
+  const lines = ownOutput(x.output).split("\n").map((line) => plain(line).slice(0, lineLength)).filter((line) => line.trim()).slice(-lastLines);
   return h("section", { class: "failure", "data-key": "failure", "aria-label": "The latest failure" },
     h("header", null, h("b", null, failing ? ["Failing ", streak(failing)] : "The latest failure"), h("a", { class: "button small", href: executionAddress(x.job_name, x.id) }, "Full log")),
     lines.length ? h("pre", null, lines.join("\n")) : h("p", { class: "soft" }, "No output."));

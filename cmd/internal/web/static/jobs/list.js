@@ -5,6 +5,7 @@ import { run } from "../actions.js";
 import { h } from "../dom.js";
 import { team } from "../navigation.js";
 import { action, badge, dueIn, executionAddress, jobAddress, notStartable, scopeOf, strip, time } from "../parts.js";
+import { withoutClusterZone } from "../phrases.js";
 
 /** @typedef {{name: string, gone?: boolean}} Row gone: it was deleted */
 
@@ -136,7 +137,7 @@ export const jobRow = (job, on, select) => [
     onclick: (/** @type {MouseEvent} */ event) => select(job.name, /** @type {HTMLInputElement} */ (event.target).checked, event.shiftKey),
   })),
   h("div", { class: "name" }, h("a", { href: jobAddress(job.name) }, job.name), about(job)),
-  h("div", { class: "when", title: [job.schedule, job.timezone].filter(Boolean).join(" ") || null }, job.schedule_text?.replace(/, the cluster's zone$/, "") || job.schedule || (job.parent_job ? `after ${job.parent_job}` : "only by hand")),
+  h("div", { class: "when", title: [job.schedule, job.timezone].filter(Boolean).join(" ") || null }, withoutClusterZone(job.schedule_text ?? "") || job.schedule || (job.parent_job ? `after ${job.parent_job}` : "only by hand")),
   h("div", { class: "latest" }, strip(job.recent, job.name)),
   h("div", { class: "last" }, last(job)),
   h("div", { class: "next" }, job.gone ? badge("skipped", "deleted") : job.disabled ? badge("disabled") : dueIn(job.next, job.timezone)),

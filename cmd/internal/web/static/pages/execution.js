@@ -11,6 +11,7 @@ import { plain } from "../output/ansi.js";
 import { outputPanel } from "../output/panel.js";
 import { panel } from "../panel.js";
 import { action, badge, editAddress, empty, executionAddress, isBad, isOpen, jobAddress, lasting, strip, time, timed, took } from "../parts.js";
+import { explanationSentences } from "../phrases.js";
 import { subject } from "../state.js";
 import { instant, plural, span } from "../time.js";
 
@@ -119,10 +120,12 @@ function sentence({ parts, why, part }) {
     const of = `of ${parts.length} members`;
     return [failed ? `Failed on ${failed} ${of}.` : running ? `Running on ${running} ${of}.` : cancelled ? `Cancelled on ${cancelled} ${of}.` : `Succeeded on all ${parts.length} members.`, null];
   }
-  const text = (why?.text ?? "").replace(/^Attempt 1 of 1 /, "It ").replace(/,? (with )?attempt 1 of 1/, ""); // there was no other
-  const [first = `It is ${part.state}.`, ...more] = text.split(/(?<=\.) (?=[A-Z])/).filter(Boolean);
-  return [timed(why?.members?.length ? first.replace(/;.*/, ".") : first), more.length > 0 && timed(more.join(" "))];
+  const [first = `It is ${part.state}.`, ...more] = explanationSentences(why?.text ?? "");
+  return [timed(first), more.length > 0 && timed(more.join(" "))];
 }
+
+/** releasable lists the waits that a person can end. */
+const releasable = ["wait_for", "disabled", "pause", "schedule_paused"];
 
 /**
  * @param {Loaded} loaded
@@ -147,6 +150,14 @@ function head(loaded, id, around) {
       more && h("p", { class: "soft" }, more),
       why?.rule && h("p", { class: "soft" }, "Decided by ", h("code", null, why.rule), why.unsaid ? ", which is the default." : ", set in the job.")),
     h("div", { class: "actions" },
+      releasable.includes(part.wait ?? "") && action({
+        label: "Start anyway", role: "run",
+        act: async () => {
+          if (!(await confirm(`Start execution ${id} of ${job} anyway?`, `It has not started because ${part.waits_for}. It keeps its date; overlap and resources still apply.`, "Start it", { stay: "Go back" }))) return;
+          await post(`v1/executions/${part.group}/release`);
+          toast("Released.");
+        },
+      }),
       open && action({
         label: "Cancel", role: "run", class: "danger",
         act: async () => {
@@ -169,7 +180,7 @@ function facts({ part, parts }, around) {
   const at = (/** @type {string | Date} */ instant) => time(instant, { zone: around?.zone });
   const begun = instant(part.attempts?.[0]?.assigned_at);
   const due = instant(part.due);
-  const lateBy = due && begun ? (begun.getTime() - due.getTime()) / 1000 : 0;
+  const lateBy = due && begun && !part.backfill && !part.repairs ? (begun.getTime() - due.getTime()) / 1000 : 0;
   const lasts = took(part);
   const usual = (around?.before ?? []).filter((x) => x.state === "succeeded" && x.took).map((x) => x.took).sort((a, b) => a - b);
   const typical = usual[Math.floor(usual.length / 2)];

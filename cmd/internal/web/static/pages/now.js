@@ -7,6 +7,7 @@ import { team } from "../navigation.js";
 import { failing, trend } from "../now/failures.js";
 import { panel } from "../panel.js";
 import { dueIn, empty, executionAddress, jobAddress, lasting, time } from "../parts.js";
+import { withoutUnplaced } from "../phrases.js";
 import { cluster, others, watch } from "../state.js";
 import { clock, digits, plural } from "../time.js";
 
@@ -91,7 +92,7 @@ function drawVerdict(node, o) {
     ...others(o),
     ...unplaced.map(({ job, why }) => [h("a", { href: jobAddress(job) }, job), ` did not run at its last due time: ${why}`]),
     (o.all_unplaced_jobs ?? 0) > unplaced.length && h("a", { href: "#/jobs?status=unplaced" }, "All jobs that found no member"),
-    ...o.stuck.map((x) => [h("a", { href: executionAddress(x.job, x.execution) }, `${x.job} ${x.execution}`), " has waited for ", lasting(x.since), `: ${x.why.replace("unplaced: ", "")}`]),
+    ...o.stuck.map((x) => [h("a", { href: executionAddress(x.job, x.execution) }, `${x.job} ${x.execution}`), " has waited for ", lasting(x.since), `: ${withoutUnplaced(x.why)}`]),
   ].filter(Boolean);
   const minor = problems.length === 1 ? "One thing needs attention." : "Some things need attention.";
   const [kind, text] = parts.length ? ["bad", `${sentence[0].toUpperCase()}${sentence.slice(1)}.`] : problems.length ? ["amber", minor]

@@ -5,6 +5,7 @@ import { cautions, move } from "../calendar/move.js";
 import { scale } from "../density.js";
 import { h, s, show } from "../dom.js";
 import { action, jobAddress, reasonText } from "../parts.js";
+import { verdictSentences } from "../phrases.js";
 import { clock, day, plural, span, when } from "../time.js";
 
 /** @typedef {import("../../api").Rehearsal} Rehearsal */
@@ -31,7 +32,7 @@ const count = (runs) => kinds.flatMap(([kind, word]) => (runs[kind] ? [`${runs[k
  */
 export function result(answer, what, advice) {
   const { before, jobs } = answer;
-  const [first, ...more] = answer.sentence.split(/(?<=\.) /);
+  const [first, ...more] = verdictSentences(answer.sentence);
   const worse = before ? trouble(answer) - trouble(before) : 0;
   return [
     h("section", { class: "verdict found" },

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
 func main() {

@@ -1,4 +1,4 @@
-// This program uses a client that oapi-codegen has generated, as client.go. See TestAGeneratedClient.
+// This program uses a client that oapi-codegen has generated, as client.go. See TestAGeneratedClient_long.
 package main
 
 import (

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
 var ctx = context.Background()

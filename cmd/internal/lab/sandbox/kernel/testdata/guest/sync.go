@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/durable"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
 )
 
 // syncs lists ways to make a file durable.

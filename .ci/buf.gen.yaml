@@ -1,0 +1,5 @@
+version: v2
+plugins:
+  - local: ["go", "tool", "-modfile=.ci/tools.mod", "protoc-gen-go"]
+    out: .
+    opt: module=github.com/orrery-scheduler/orrery

@@ -1,0 +1,54 @@
+package actors
+
+import (
+	"time"
+
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// holds is what the Dispatcher has told the state about the pauses of jobs that are in force. All starts are proposed
+// here, after that command, so none of them falls into a window that the state has not heard of.
+type holds struct {
+	told    bool      // the state has been told of the current catalog and time, up to until
+	until   time.Time // when a pause next begins or ends; zero: never
+	inForce bool      // the latest list has a pause
+	stored  bool      // the state may have a list with a pause
+	failed  bool      // that command was not applied, and is repeated with the next tick or start
+	stop    func()    // the timer for until
+}
+
+// pausesTurn is a timer of the Dispatcher: a pause begins or ends.
+type pausesTurn struct{ term uint64 }
+
+// tellHolds proposes the pauses that are in force at a time, unless the state knows them.
+func (d *Dispatcher) tellHolds(at time.Time) {
+	h := &d.holds
+	if d.catalog == nil || !store.KnowsHolds(d.version) || h.told && (h.until.IsZero() || at.Before(h.until)) {
+		return
+	}
+	list, until := d.catalog.Holds(at)
+	if h.stop != nil {
+		h.stop()
+	}
+	*h = holds{told: true, until: until, inForce: len(list.Holds) > 0, stored: h.stored || len(list.Holds) > 0}
+	if !until.IsZero() {
+		h.stop = d.env.After(min(until.Sub(d.clock.now()), maxWait), pausesTurn{d.term})
+	}
+	if h.stored {
+		command := &orrerypb.Command{AtNs: wire.Nanos(at), Revision: d.catalog.Revision(), Body: &orrerypb.Command_Holds{Holds: list}}
+		d.submit(Propose{Command: command}, holdsProposed{empty: !h.inForce})
+	}
+}
+
+type holdsProposed struct{ empty bool }
+
+func (p holdsProposed) settle(d *Dispatcher, outcome Proposed) {
+	switch h := &d.holds; {
+	case tookEffect(outcome):
+		h.stored = h.stored && (h.inForce || !p.empty)
+	case outcome.Fate != FateApplied: // otherwise the catalog has changed, and the new one was told
+		h.told, h.failed = false, true
+	}
+}

@@ -1,5 +1,0 @@
-version: v2
-plugins:
-  - local: ["go", "tool", "-modfile=tools.mod", "protoc-gen-go"]
-    out: .
-    opt: module=github.com/orrery-scheduler/orrery

@@ -1,0 +1,38 @@
+package api
+
+import "time"
+
+// Backfill is a request to run the due times of past dates.
+type Backfill struct {
+	Jobs        []string `json:"jobs" doc:"names of the jobs; wait_for holds among them"`
+	From        string   `json:"from,omitempty" doc:"first date, such as 2027-03-01"`
+	To          string   `json:"to,omitempty" doc:"last date"`
+	Parallel    int      `json:"parallel,omitempty" doc:"number of concurrent runs of each job; more than 1 needs overlap allow"`
+	LatestFirst bool     `json:"latest_first,omitempty"`
+
+	Dates         []string `json:"dates,omitempty" doc:"only these dates between from and to"`
+	Failed        bool     `json:"failed,omitempty" doc:"instead of from, to and dates: the dates that did not succeed in the latest backfill of the first job, by default with its values"`
+	StopOnFailure bool     `json:"stop_on_failure,omitempty" doc:"the first run that fails cancels those that have not started"`
+
+	Params map[string]Scalar `json:"params,omitempty" doc:"values; each job gets those that it declares"`
+}
+
+// BackfillJob counts the runs of one job in a backfill.
+type BackfillJob struct {
+	Job       string    `json:"job"`
+	ID        string    `json:"id,omitempty" doc:"the same for all jobs of a backfill; absent in a dry run"`
+	From      string    `json:"from,omitempty" doc:"first date"`
+	To        string    `json:"to,omitempty" doc:"last date"`
+	Total     int       `json:"total" doc:"0 if the job has no backfill"`
+	First     time.Time `json:"first,omitzero" doc:"earliest due time; only in the response to a start"`
+	Last      time.Time `json:"last,omitzero" doc:"latest due time, likewise"`
+	Waiting   int       `json:"waiting"`
+	Running   int       `json:"running"`
+	Succeeded int       `json:"succeeded"`
+	Failed    int       `json:"failed" doc:"failed or lost"`
+	Cancelled int       `json:"cancelled" doc:"cancelled or skipped"`
+
+	FailedDates []string `json:"failed_dates,omitempty" doc:"dates on which a run failed, or was lost, cancelled or skipped"`
+	Jobs        []string `json:"jobs,omitempty" doc:"all jobs of the backfill, with those that run after the named ones"`
+	Open        bool     `json:"open,omitempty" doc:"runs of any of those jobs are still to end"`
+}

@@ -1,0 +1,61 @@
+package api
+
+import (
+	"encoding/json"
+	"strconv"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+)
+
+// Amount is a whole number, or a size such as 2GB.
+type Amount string
+
+func (a *Amount) UnmarshalJSON(data []byte) error { return (*Scalar)(a).UnmarshalJSON(data) }
+
+func (a Amount) MarshalJSON() ([]byte, error) {
+	if n, err := strconv.ParseInt(string(a), 10, 64); err == nil {
+		return json.Marshal(n)
+	}
+	return json.Marshal(string(a))
+}
+
+func (Amount) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{AnyOf: []*huma.Schema{{Type: huma.TypeInteger}, {Type: huma.TypeString}}}
+}
+
+func (c *conversion) amount(field string, a Amount) int64 {
+	n, err := orrery.ParseAmount(string(a))
+	if err != nil {
+		c.fail(check.OfValue(field, err))
+		return 1 // valid, so that the error is reported once
+	}
+	return n
+}
+
+func (c *conversion) use(resource string, a Amount) int64 { return c.amount("uses."+resource, a) }
+
+func fromAmount(resource string, n int64) Amount { return Amount(orrery.FormatAmount(resource, n)) }
+
+// Usage says who holds a resource, and who waits for it.
+type Usage struct {
+	Capacity   int64   `json:"capacity"`
+	Used       int64   `json:"used"`
+	Holders    []Claim `json:"holders" nullable:"false" doc:"the first 100"`
+	Waiting    []Claim `json:"waiting" nullable:"false" doc:"the first 100, in turn"`
+	AllWaiting int     `json:"all_waiting"`
+}
+
+// Claim is what an execution holds of a resource, or needs.
+type Claim struct {
+	Job       string `json:"job"`
+	Execution string `json:"execution"`
+	Amount    int64  `json:"amount"`
+}
+
+// SharedUseWarning is the warning for a job on all members that uses a resource of the cluster.
+func SharedUseWarning(resource string) string {
+	return "uses." + resource + ": a run takes it once, and then starts on all members at the same time; it does not make them take turns"
+}

@@ -1,0 +1,101 @@
+package api
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+)
+
+// labelScopeField marks a job that shows its scope in the field scope instead of its metadata, where Dkron's clients
+// would see an entry that they never sent.
+const labelScopeField = "orrery/scope-field"
+
+// SetScope sets the scope of a job, and where the job shows it.
+func SetScope(w *orrery.Job, scope string, inMetadata bool) {
+	if w.Metadata = withLabel(w.Metadata, ScopeKey, scope); !inMetadata {
+		w.Labels = withLabel(w.Labels, labelScopeField, "")
+	}
+}
+
+// HasScopeInMetadata reports whether a job with these labels shows its scope in its metadata, and
+// not in the field scope.
+func HasScopeInMetadata(labels map[string]string) bool {
+	_, inField := labels[labelScopeField]
+	return !inField
+}
+
+// scope stores the field scope in the job.
+func (c *conversion) scope(w *orrery.Job, scope string) {
+	switch other, both := w.Metadata[ScopeKey]; {
+	case scope == "" || both && other == scope:
+	case both:
+		c.fail(check.At(check.Invalidf("scope and metadata[%s] disagree: set only one of them", ScopeKey), "scope"))
+	default:
+		SetScope(w, scope, false)
+	}
+}
+
+// takeScope is the inverse of [conversion.scope].
+func (j *Job) takeScope() {
+	if _, inField := j.takeLabel(labelScopeField); inField && j.Metadata[ScopeKey] != "" {
+		j.Scope, j.Metadata = j.Metadata[ScopeKey], maps.Clone(j.Metadata)
+		if delete(j.Metadata, ScopeKey); len(j.Metadata) == 0 {
+			j.Metadata = nil
+		}
+	}
+}
+
+// InScope returns the scope of the job, wherever it shows it, or "".
+func (j *Job) InScope() string {
+	if j.Scope != "" {
+		return j.Scope
+	}
+	return j.Metadata[ScopeKey]
+}
+
+// ToScope is like ToPause, for a scope.
+func (n Named) ToScope() (orrery.Scope, error) {
+	s := orrery.Scope{
+		Name: n.Scope, Description: n.Description, Members: n.Members, RunAs: n.RunAs, Secrets: n.Secrets, Notify: n.Notify, OwnerEmail: n.OwnerEmail,
+		Roles: map[orrery.Role][]string{orrery.RoleAdmin: n.Admin, orrery.RoleWrite: n.Write, orrery.RoleRun: n.Run, orrery.RoleRead: n.Read},
+	}
+	var err error
+	if s.NotifyWhen, err = orrery.ParseNews(n.NotifyWhen); err != nil {
+		return s, check.OfValue("notify_when", err)
+	}
+	return s, nil
+}
+
+// FromScope is the inverse of [Named.ToScope].
+func FromScope(s orrery.Scope) Named {
+	return Named{
+		Scope: s.Name, Description: s.Description, Members: s.Members, RunAs: s.RunAs, Secrets: s.Secrets,
+		Admin: s.Roles[orrery.RoleAdmin], Write: s.Roles[orrery.RoleWrite], Run: s.Roles[orrery.RoleRun], Read: s.Roles[orrery.RoleRead],
+		Notify: s.Notify, NotifyWhen: s.NotifyWhen.Names(), OwnerEmail: s.OwnerEmail,
+	}
+}
+
+// DescribeScope says where and as whom the jobs of a scope run.
+func DescribeScope(s orrery.Scope) string {
+	if s.Name == orrery.AllScopes {
+		return "the whole cluster"
+	}
+	var tags []string
+	for _, key := range slices.Sorted(maps.Keys(s.Members)) {
+		tags = append(tags, key+"="+s.Members[key])
+	}
+	where, who := "all members", strings.Join(s.RunAs, " or ")
+	if tags != nil {
+		where = "members with " + strings.Join(tags, ", ")
+	}
+	if s.AllowsAnyUser() {
+		who = "any user"
+	}
+	return "runs on " + where + ", as " + who
+}
+
+// ScopeKey is the metadata key that holds the scope of a job. Dkron's clients preserve metadata.
+const ScopeKey = orrery.ScopeKey

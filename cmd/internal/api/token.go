@@ -1,0 +1,72 @@
+package api
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// RoleProxy is the role of a token that may vouch for people. It counts as admin in the whole cluster.
+const RoleProxy = "proxy"
+
+// Token is a token of the cluster, or a person's login.
+type Token struct {
+	ID        string    `json:"id"`
+	Name      string    `json:"name" doc:"unique in its scope; of a login, the person"`
+	Scope     string    `json:"scope,omitempty" doc:"* is the whole cluster; absent for a login"`
+	Role      string    `json:"role,omitempty" enum:"ping,read,run,write,admin,proxy" doc:"absent for a login, whose roles follow from its groups"`
+	Groups    []string  `json:"groups,omitempty" doc:"of a login"`
+	By        string    `json:"by" doc:"who created it"`
+	CreatedAt time.Time `json:"created_at"`
+	ExpiresAt time.Time `json:"expires_at"`
+	LastUsed  string    `json:"last_used,omitempty" doc:"the date of its last use, in UTC; absent if there was none"`
+	Token     string    `json:"token,omitempty" doc:"the token itself: only in the response that creates it"`
+}
+
+// FromToken converts a token to its JSON form.
+func FromToken(w *orrerypb.TokenRecord) Token {
+	t := Token{
+		ID: FormatID(w.GetId()), Name: w.GetName(), Scope: w.GetScope(), Groups: w.GetGroups(), By: w.GetAuthor().GetWho(),
+		CreatedAt: wire.Time(w.GetCreatedNs()), ExpiresAt: wire.Time(w.GetExpiresNs()),
+	}
+	if w.GetProxy() {
+		t.Role = RoleProxy
+	} else if w.GetRole() != 0 {
+		t.Role = orrery.Role(w.GetRole()).String()
+	}
+	if w.GetUsedNs() != 0 {
+		t.LastUsed = wire.Time(w.GetUsedNs()).UTC().Format(time.DateOnly)
+	}
+	return t
+}
+
+// TokenName returns what the audit log calls the caller with a token: scope/name, or the person of a login.
+func TokenName(w *orrerypb.TokenRecord) string {
+	if w.GetScope() == "" {
+		return w.GetName()
+	}
+	return w.GetScope() + "/" + w.GetName()
+}
+
+// TokenRequest is the request body that creates a token.
+type TokenRequest struct {
+	Name    string   `json:"name" doc:"as for jobs; it appears in the audit log"`
+	Role    string   `json:"role" enum:"ping,read,run,write,admin,proxy"`
+	Scope   string   `json:"scope,omitempty" doc:"a defined scope, or * for the whole cluster. Default: the only one that the caller administers"`
+	Expires Duration `json:"expires,omitempty" doc:"how long it is valid, at most a year; default 90d"`
+	Hash    string   `json:"hash,omitempty" doc:"SHA-256 of a token that the client has drawn, in hexadecimal; only then can the request be repeated safely. Default: the member draws one"`
+}
+
+// Revoked lists the tokens and logins that a request has revoked.
+type Revoked struct {
+	IDs []string `json:"ids" nullable:"false"`
+}
+
+// Grant is a role of the caller.
+type Grant struct {
+	Scope string `json:"scope" doc:"* is the whole cluster"`
+	Role  string `json:"role" enum:"ping,read,run,write,admin"`
+	Group string `json:"group,omitempty" doc:"the group or address that gives it to a person; * is everyone who logs in"`
+}

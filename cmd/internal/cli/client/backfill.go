@@ -1,0 +1,23 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+// Backfill starts a backfill. With dryRun it only counts the due times.
+func (c *Client) Backfill(ctx context.Context, b api.Backfill, dryRun bool) (jobs []api.BackfillJob, err error) {
+	return jobs, c.doWith(ctx, http.MethodPost, "/v1/backfills", flag("dry_run", dryRun), b, &jobs)
+}
+
+// BackfillOf returns the progress of a job's latest backfill.
+func (c *Client) BackfillOf(ctx context.Context, job string) (b api.BackfillJob, err error) {
+	return b, c.get(ctx, jobPath(job, "backfill"), nil, &b)
+}
+
+// CancelBackfill cancels the waiting runs of a job's backfill and, with running, those in progress.
+func (c *Client) CancelBackfill(ctx context.Context, job string, running bool) (b api.BackfillJob, err error) {
+	return b, c.doWith(ctx, http.MethodDelete, jobPath(job, "backfill"), flag("running", running), nil, &b)
+}

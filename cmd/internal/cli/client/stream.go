@@ -1,0 +1,164 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	public "github.com/orrery-scheduler/orrery/cmd/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+// Follow passes the output of an attempt to each until the attempt ends. attempt counts from 1. after is a
+// result of [Client.Position], or "" to start at the beginning.
+func (c *Client) Follow(ctx context.Context, job, id string, attempt int, after string, each func(api.OutputEvent) error) (end api.EndEvent, err error) {
+	r := public.Request{Path: jobPath(job, "executions", id, "output"), Query: url.Values{"follow": {"true"}, "attempt": {strconv.Itoa(attempt)}}}
+	if after != "" {
+		r.Header = http.Header{"Last-Event-ID": {after}}
+	}
+	for e, err := range c.public.Events(ctx, r) {
+		switch e.Name {
+		case "output":
+			var output api.OutputEvent
+			if err = json.Unmarshal([]byte(e.Data), &output); err == nil {
+				err = each(output)
+			}
+		case "end":
+			return end, json.Unmarshal([]byte(e.Data), &end)
+		}
+		if err != nil {
+			return end, c.convert(err)
+		}
+	}
+	return end, nil
+}
+
+// Digests passes changes in the cluster, or of a job, to each until ctx ends, at most once a second. The
+// first digest of each connection is empty and has More set, which means that the caller should reload its lists.
+func (c *Client) Digests(ctx context.Context, job string, each func(api.Digest) error) error {
+	query := url.Values{"digest": {"true"}}
+	set(query, "job", job)
+	for e, err := range c.public.Events(ctx, public.Request{Path: "/v1/events", Query: query}) {
+		d := api.Digest{More: true, Cluster: true}
+		switch e.Name {
+		case "digest":
+			d = api.Digest{}
+			err = json.Unmarshal([]byte(e.Data), &d)
+		case "event":
+			err = orrery.Errorf(orrery.Unavailable, "this server runs an older release that cannot stream changes: use an upgraded server")
+		}
+		if err == nil {
+			err = each(d)
+		}
+		if err != nil {
+			return c.convert(err)
+		}
+	}
+	return nil
+}
+
+// Output writes the output of an execution so far.
+func (c *Client) Output(ctx context.Context, job, id string, to io.Writer) error {
+	response, err := c.output(ctx, job, id, nil, "")
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	return copyAll(to, response.Body)
+}
+
+func (c *Client) output(ctx context.Context, job, id string, query url.Values, bytes string) (*http.Response, error) {
+	header := http.Header{"Accept": {"text/plain, application/x-ndjson, application/problem+json"}}
+	if bytes != "" {
+		header.Set("Range", "bytes="+bytes)
+	}
+	return c.open(ctx, public.Request{Path: jobPath(job, "executions", id, "output"), Query: query, Header: header})
+}
+
+// Records passes the output of an attempt so far to each, starting at byte from.
+func (c *Client) Records(ctx context.Context, job, id string, attempt int, from int64, each func(api.OutputEvent) error) error {
+	query := url.Values{"attempt": {strconv.Itoa(attempt)}, "records": {"true"}}
+	rest := ""
+	if from > 0 {
+		rest = fmt.Sprintf("%d-", from)
+	}
+	response, err := c.output(ctx, job, id, query, rest)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	records := json.NewDecoder(response.Body)
+	isText := strings.HasPrefix(response.Header.Get("Content-Type"), "text/plain") // older members return text
+	buffer := make([]byte, 32<<10)
+	for {
+		var o api.OutputEvent
+		if isText {
+			n := 0
+			n, err = response.Body.Read(buffer)
+			o = api.OutputEvent{Stream: "stdout", Raw: buffer[:n]}
+		} else {
+			err = records.Decode(&o)
+		}
+		if len(o.Bytes()) > 0 {
+			if err := each(o); err != nil {
+				return err
+			}
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return orrery.Errorf(orrery.Unavailable, "read the output of execution %s: %v", id, err)
+		}
+	}
+}
+
+// maxTail is how many bytes at the end of an output are searched for its last lines.
+const maxTail = 256 << 10
+
+// LastLines returns the offset of the last lines of an attempt's output so far. An incomplete line counts.
+func (c *Client) LastLines(ctx context.Context, job, id string, attempt, lines int) (from int64, err error) {
+	response, err := c.output(ctx, job, id, url.Values{"attempt": {strconv.Itoa(attempt)}}, fmt.Sprintf("-%d", maxTail))
+	if err != nil {
+		return 0, err
+	}
+	defer response.Body.Close()
+	if _, err := fmt.Sscanf(response.Header.Get("Content-Range"), "bytes %d-", &from); err != nil {
+		return 0, nil // no output, or the member does not support ranges
+	}
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxTail))
+	if err != nil {
+		return 0, orrery.Errorf(orrery.Unavailable, "read the output of execution %s: %v", id, err)
+	}
+	begin := len(text)
+	for end := bytes.TrimSuffix(text, []byte("\n")); lines > 0 && begin > 0; lines-- {
+		begin = bytes.LastIndexByte(end, '\n') + 1
+		end = end[:max(0, begin-1)]
+	}
+	return from + int64(begin), nil
+}
+
+// Position converts a byte offset in an attempt's output to a position for [Client.Follow].
+func (c *Client) Position(ctx context.Context, job, id string, attempt int, from int64) (after string, err error) {
+	if from == 0 {
+		return "", nil
+	}
+	response, err := c.output(ctx, job, id, url.Values{"attempt": {strconv.Itoa(attempt)}}, fmt.Sprintf("%d-%d", from-1, from-1))
+	if err != nil {
+		return "", err
+	}
+	return response.Header.Get("X-Orrery-Follow"), response.Body.Close()
+}
+
+// Parts returns all parts of an execution.
+func (c *Client) Parts(ctx context.Context, id string) (parts []api.Execution, err error) {
+	return parts, c.getLocal(ctx, "/v1/executions/"+url.PathEscape(id), url.Values{"output_size_limit": {"0"}}, &parts)
+}

@@ -1,0 +1,101 @@
+package raftlog
+
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Raft keeps a leader whose disk is slow, and every commit waits for that disk. If the disk fails, the leader
+// steps down silently, and the others wait for their timeouts. In both cases the log names a successor.
+
+const (
+	// slowWrite is far more than a working disk needs for a sync, also a rotating one.
+	slowWrite = 100 * time.Millisecond
+
+	// slowWrites in a row show that a disk is slow. One stall does not.
+	slowWrites = 2
+
+	// quicker is how many times faster the followers must store entries, their round trip included. If all disks are
+	// slow or busy, nothing is gained.
+	quicker = 4
+)
+
+// badWrite is a write of the leader that failed, or was one of several slow ones.
+type badWrite struct {
+	term   uint64
+	took   time.Duration
+	failed bool
+}
+
+// wrote records a write of entries of a term. It does not block.
+func (l *Log) wrote(term uint64, took time.Duration, err error) {
+	if err == nil && took < slowWrite {
+		l.slowWrites.Store(0)
+		return
+	}
+	r := l.transport.raft.Load()
+	if r == nil || r.State() != raft.Leader || err == nil && l.slowWrites.Add(1) < slowWrites {
+		return
+	}
+	select {
+	case l.badWrites <- badWrite{term, took, err != nil}:
+	default:
+	}
+}
+
+// watchWrites hands over after bad writes.
+func (l *Log) watchWrites() {
+	for {
+		select {
+		case w := <-l.badWrites:
+			if w.failed {
+				l.callSuccessor(w.term)
+			} else if s, ok := l.quickest(w.took / quicker); ok {
+				l.log.Warn("handing over leadership", "why", "this server's disk is slow", "write", w.took, "to", s.ID)
+				l.raft.LeadershipTransferToServer(s.ID, s.Address) // may have no effect
+			}
+		case <-l.ctx.Done():
+			return
+		}
+	}
+}
+
+// quickest returns the follower that stores entries fastest. ok is false unless the followers that need less than limit
+// are a majority of the voters.
+func (l *Log) quickest(limit time.Duration) (best raft.Server, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	voters, quick := l.voters(), 0
+	for _, s := range voters {
+		took, known := l.appendTook[s.ID]
+		if since, waits := l.unanswered[s.ID]; !known || took >= limit || waits && time.Since(since) >= limit {
+			continue
+		}
+		if quick++; quick == 1 || took < l.appendTook[best.ID] {
+			best = s
+		}
+	}
+	return best, 2*quick > len(voters)
+}
+
+// callSuccessor asks the follower with the longest log to start an election now, as this server has stopped leading in
+// term. If that one does not win, the timeouts decide.
+func (l *Log) callSuccessor(term uint64) {
+	l.mu.Lock()
+	var successor raft.Server
+	var best answer
+	for _, s := range l.voters() {
+		a := l.answers[s.ID]
+		if a.term == term && (a.last > best.last || a.last == best.last && a.sent.After(best.sent)) {
+			successor, best = s, a
+		}
+	}
+	l.mu.Unlock()
+	if successor.ID == "" || l.raft.CurrentTerm() != term {
+		return
+	}
+	header := l.header()
+	header.Addr = l.transport.EncodePeer(raft.ServerID(l.cfg.Self), l.transport.LocalAddr())
+	_ = l.transport.TimeoutNow(successor.ID, successor.Address, &raft.TimeoutNowRequest{RPCHeader: header}, &raft.TimeoutNowResponse{})
+}

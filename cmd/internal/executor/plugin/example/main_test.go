@@ -1,0 +1,65 @@
+//go:build unix
+
+package main
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
+)
+
+// TestMain lets the test's program be the plugin.
+func TestMain(m *testing.M) {
+	if os.Getenv("DKRON_PLUGIN_MAGIC_COOKIE") != "" {
+		main()
+		return
+	}
+	os.Exit(m.Run())
+}
+
+func TestExample(t *testing.T) {
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct{ call, output, err string }{
+		"it greets":          {`{"job": "morning", "config": {"name": "Ada"}}`, "Hello Ada, says morning.\n", ""},
+		"an option is wrong": {`{"job": "morning"}`, "", "name: missing: expected a name to greet"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var stdout, stderr bytes.Buffer
+			err := plugin.Run(plugin.Executor, self, strings.NewReader(c.call), &stdout, &stderr)
+			if said := errorText(err); stdout.String() != c.output || said != c.err {
+				t.Errorf("%q, %q, want %q, %q; stderr: %s", stdout.String(), said, c.output, c.err, &stderr)
+			}
+		})
+	}
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+// The docs show the example unchanged.
+func TestTheExampleOfThePage(t *testing.T) {
+	page, err := os.ReadFile("../../../../../docs/plugins.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	code, err := os.ReadFile("main.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Readers cannot import an internal package, so the page has them copy pluginpb into their module.
+	want := regexp.MustCompile(`"github.com/.*/pluginpb".*\n`).ReplaceAllString(string(code), "\"example.com/greet/pluginpb\"\n")
+	if !strings.Contains(string(page), "```go\n"+want+"```\n") {
+		t.Error("docs/plugins.md does not hold main.go as it is: copy it there")
+	}
+}

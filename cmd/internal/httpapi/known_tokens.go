@@ -1,0 +1,108 @@
+package httpapi
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// rememberFor is how long an agent trusts what a server said about a token, and how often the rights of a long call are
+// checked again.
+const rememberFor = 5 * time.Second
+
+// knownTokens is what a member remembers about the tokens of the state. Each map has at most one entry for each.
+type knownTokens struct {
+	mu      sync.Mutex
+	callers map[auth.Hash]caller // on agents
+	since   time.Time            // when callers was emptied
+	used    map[uint64]bool      // those whose use is being noted
+}
+
+func (k *knownTokens) get(hash auth.Hash) (who caller, ok bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if time.Since(k.since) >= rememberFor {
+		k.callers, k.since = map[auth.Hash]caller{}, time.Now()
+	}
+	who, ok = k.callers[hash]
+	return who, ok
+}
+
+// put remembers an answer to a question that was asked at a time.
+func (k *knownTokens) put(who caller, asked time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !asked.Before(k.since) {
+		k.callers[who.token] = who
+	}
+}
+
+// forget makes a change through this member count at once.
+func (k *knownTokens) forget() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.callers, k.since = map[auth.Hash]caller{}, time.Now()
+}
+
+// markUsed sets whether the use of a token is being noted, and returns the previous value.
+func (k *knownTokens) markUsed(id uint64, noting bool) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	was := k.used[id]
+	if delete(k.used, id); noting {
+		k.used[id] = true
+	}
+	return was
+}
+
+// lookUp returns the caller that has a token or login of the state, even an expired one, or the zero value. With
+// latest, it asks the leader about one that the local state lacks, which may be a moment old.
+func (g *Gate) lookUp(ctx context.Context, hash auth.Hash, latest bool) (caller, error) {
+	who, ok := g.known.get(hash)
+	if ok || g.noCluster {
+		return who, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, gateway.ElectionWait)
+	defer cancel()
+	asked := time.Now()
+	token, grants, err := g.gateway.AsMember(ctx).Identify(hash[:], latest)
+	if err != nil && g.scoped.Load() { // without scopes, it is far more likely to be wrong
+		return who, errCannotVerify
+	} else if token == nil {
+		return who, nil
+	}
+	who = caller{
+		Caller: gateway.Caller{Name: api.TokenName(token), Way: store.WayToken, ID: token.GetId(), Rights: wire.ToRights(grants)},
+		grants: grants, proxy: token.GetProxy(), token: hash, expires: wire.Time(token.GetExpiresNs()),
+	}
+	if token.GetScope() == "" {
+		who.Way = store.WayLogin
+	}
+	if !g.backend.Self().Server {
+		g.known.put(who, asked)
+	}
+	if time.Since(wire.Time(token.GetUsedNs())) >= 24*time.Hour && time.Now().Before(who.expires) && !g.known.markUsed(who.ID, true) {
+		go g.noteUse(who.ID)
+	}
+	return who, nil
+}
+
+// noteUse records that a token was used today. If that fails, a later request tries again.
+func (g *Gate) noteUse(id uint64) {
+	_ = g.gateway.AsMember(context.Background()).NoteTokenUse(id)
+	time.AfterFunc(time.Minute, func() { g.known.markUsed(id, false) }) // the leader's day may begin later
+}
+
+// vouchedFor returns the caller for a person whom a proxy or a provider has authenticated.
+func (g *Gate) vouchedFor(ctx context.Context, person string, groups []string) (who caller, err error) {
+	who.Caller = gateway.Caller{Name: person, Way: store.WayProxy, Groups: groups}
+	who.grants, err = g.gateway.AsMember(ctx).GrantsOf(who.Caller)
+	who.Rights = wire.ToRights(who.grants)
+	return who, err
+}

@@ -1,0 +1,262 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+var memberRoutes = []operation{{
+	method:   "GET",
+	path:     "/v1",
+	id:       "agent",
+	summary:  "information about the member",
+	needs:    readScope,
+	common:   prettyOnly,
+	response: typeOf[api.Agent](),
+	handler:  plain(showAgent),
+}, {
+	method:   "GET",
+	path:     "/v1/members",
+	id:       "members",
+	summary:  "all members",
+	needs:    readScope,
+	common:   prettyOnly,
+	response: typeOf[[]api.Member](),
+	handler:  withParams(listMembers),
+}, {
+	method:   "GET",
+	path:     "/v1/leader",
+	id:       "leader",
+	summary:  "the leader; 404 if none is known",
+	needs:    readScope,
+	common:   prettyOnly,
+	response: typeOf[api.Member](),
+	handler:  plain(showLeader),
+}, {
+	method:   "GET",
+	path:     "/v1/isleader",
+	id:       "isLeader",
+	summary:  "whether this member is the leader; 404 if not",
+	needs:    readScope,
+	response: typeOf[string](),
+	handler:  plain(showIsLeader),
+}, {
+	method:      "POST",
+	path:        "/v1/leave",
+	id:          "leave",
+	summary:     "make this member leave the cluster, also across restarts, once its running jobs have ended",
+	needs:       adminCluster,
+	auditAction: store.ActionLeave,
+	response:    typeOf[[]string](),
+	handler:     withParams(leave),
+}, {
+	method:      "POST",
+	path:        "/v1/join",
+	id:          "join",
+	summary:     "make this member rejoin the cluster that it left, or cancel its leaving",
+	needs:       adminCluster,
+	auditAction: store.ActionJoin,
+	standalone:  true,
+	response:    typeOf[string](),
+	handler:     plain(join),
+}, {
+	method:      "POST",
+	path:        "/v1/members/{name}/drain",
+	id:          "drainMember",
+	summary:     "stop giving new work to a member; running jobs continue",
+	needs:       adminCluster,
+	auditAction: store.ActionDrainMember,
+	response:    typeOf[string](),
+	handler:     plain(drain),
+}, {
+	method:      "DELETE",
+	path:        "/v1/members/{name}/drain",
+	id:          "undrainMember",
+	summary:     "give new work to a drained member again",
+	needs:       adminCluster,
+	auditAction: store.ActionUndrainMember,
+	response:    typeOf[string](),
+	handler:     plain(drain),
+}, {
+	method:      "DELETE",
+	path:        "/v1/members/{name}",
+	id:          "removeMember",
+	summary:     "remove a member that will not return",
+	needs:       adminCluster,
+	auditAction: store.ActionRemoveMember,
+	response:    typeOf[api.Member](),
+	handler:     plain(removeMember),
+}, {
+	method:   "GET",
+	path:     "/v1/members/{name}/recording",
+	id:       "recording",
+	summary:  "start and size of the recording of a member's decisions",
+	needs:    adminCluster,
+	common:   prettyOnly,
+	response: typeOf[api.Recording](),
+	handler:  plain(showRecording),
+}, {
+	method:      "GET",
+	path:        "/v1/members/{name}/recording/file",
+	id:          "saveRecording",
+	summary:     "the recording, for sim replay; commands and output of jobs are masked",
+	needs:       adminCluster,
+	auditAction: store.ActionSaveRecording,
+	media:       octets,
+	handler:     withParams(saveRecording),
+}}
+
+func showAgent(c *call) error {
+	self := c.api.backend.Self()
+	return c.json(http.StatusOK, api.Agent{
+		Agent: map[string]string{"name": self.Name, "version": self.Version}, Serf: self.Serf, Tags: self.Tags,
+	})
+}
+
+type membersParams struct {
+	Resources bool `query:"resources" doc:"ask the leader, which knows the members' resources"`
+}
+
+func listMembers(c *call, q membersParams) error {
+	members := c.client().Members()
+	if q.Resources {
+		members = peers{c.api.backend}.members(c.client())
+	}
+	return c.replyList(api.NotNull(members), len(members), nil)
+}
+
+func (a *API) member(name string) (api.Member, error) {
+	for _, m := range a.backend.Members() {
+		if m.Name == name {
+			return m, nil
+		}
+	}
+	return api.Member{}, orrery.Errorf(orrery.NotFound, "no member %q", name)
+}
+
+func showLeader(c *call) error {
+	name := c.api.backend.Leader()
+	for _, m := range c.api.backend.Members() {
+		if m.Name == name {
+			return c.json(http.StatusOK, m)
+		}
+	}
+	return orrery.Errorf(orrery.NotFound, "no leader is known")
+}
+
+func showIsLeader(c *call) error {
+	if c.api.isLeader() {
+		return c.json(http.StatusOK, "I am a leader")
+	}
+	return c.json(http.StatusNotFound, "I am a follower")
+}
+
+type leaveParams struct {
+	Now bool `query:"now" doc:"kill running jobs instead of waiting for them"`
+}
+
+// leave responds with the remaining servers.
+func leave(c *call, q leaveParams) error {
+	if err := c.api.backend.Leave(c.r.Context(), q.Now); err != nil {
+		return err
+	}
+	remaining := []string{}
+	for _, m := range c.api.backend.Members() {
+		if m.Server && m.Status == api.MemberAlive && m.Name != c.api.self {
+			remaining = append(remaining, m.Name)
+		}
+	}
+	return c.json(http.StatusOK, remaining)
+}
+
+func join(c *call) error {
+	if err := c.api.backend.Join(c.r.Context()); err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, c.api.self+" is joining")
+}
+
+// drain runs on the member itself, which stores the setting and reports it to the leader. DELETE undoes it.
+func drain(c *call) error {
+	yes, name, self := c.r.Method == http.MethodPost, c.r.PathValue("name"), c.api.self
+	if name != self {
+		m, err := c.api.member(name)
+		if err != nil {
+			return err
+		}
+		if m.Status != api.MemberAlive {
+			return orrery.Errorf(orrery.Conflict, "member %q is not alive: it gets no work anyway", name)
+		}
+		return forward(c, name, self+" is not "+name)
+	}
+	if err := c.api.backend.Drain(c.r.Context(), yes); err != nil {
+		return err
+	}
+	if yes {
+		return c.json(http.StatusOK, name+" gets no new work")
+	}
+	return c.json(http.StatusOK, name+" gets new work again")
+}
+
+// removeMember removes a member from the cluster. It removes a server from raft first, which only the leader can do,
+// because once gossip has forgotten the member, nothing shows that it was a server. For the same reason a member
+// unknown to gossip may still be a server.
+func removeMember(c *call) error {
+	name := c.r.PathValue("name")
+	m, unknown := c.api.member(name)
+	if unknown == nil && m.Status == api.MemberAlive {
+		return orrery.Errorf(orrery.Conflict, "member %q is alive: ask it to leave", name)
+	}
+	if unknown != nil || m.Server {
+		if done, err := toLeader(c); done {
+			return err
+		}
+		err := c.api.backend.RemovePeer(c.r.Context(), name)
+		switch {
+		case orrery.CodeOf(err) == orrery.NotFound && unknown != nil:
+			return unknown
+		case err != nil && orrery.CodeOf(err) != orrery.NotFound:
+			return err
+		}
+	}
+	if unknown != nil {
+		return c.json(http.StatusOK, api.Member{Name: name, ID: name, Server: true, Tags: map[string]string{}, Status: api.MemberLeft, StatusText: "left"})
+	}
+	if err := c.api.backend.Remove(c.r.Context(), name); err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, m)
+}
+
+func showRecording(c *call) error {
+	if done, err := toMember(c); done {
+		return err
+	}
+	about, err := c.api.backend.Recording()
+	if err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, about)
+}
+
+type recordingParams struct {
+	Plain bool `query:"plain" doc:"do not mask commands and output"`
+}
+
+// saveRecording sends the recording of a member. If it fails midway, the connection is aborted.
+func saveRecording(c *call, q recordingParams) error {
+	if done, err := toMember(c); done {
+		return err
+	}
+	if about, err := c.api.backend.Recording(); err != nil {
+		return err
+	} else if about.Limit == 0 {
+		return orrery.Errorf(orrery.NotFound, "%s has no recording: recording is 0 in its configuration", about.Member)
+	}
+	c.w.Header().Set("Content-Type", "application/octet-stream")
+	c.w.Header().Set("Content-Disposition", `attachment; filename="orrery.recording"`)
+	return c.api.backend.SaveRecording(c.r.Context(), slowWriter{c.w, c}, !q.Plain)
+}

@@ -1,0 +1,135 @@
+package httpapi
+
+import (
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+// operations is the whole API.
+var operations = slices.Concat(
+	pageRoutes, processRoutes, memberRoutes, raftRoutes, snapshotRoutes, statusRoutes, settingsRoutes, auditRoutes, eventRoutes,
+	sessionRoutes, loginRoutes, tokenRoutes, secretRoutes,
+	jobRoutes, jobListRoutes, jobWriteRoutes, listRoutes, restoreRoutes, scheduleRoutes, pauseRoutes, rehearsalRoutes,
+	runRoutes, testRunRoutes, executionRoutes, outputRoutes, whyRoutes, bookingRoutes, backfillRoutes, pingRoutes(),
+	namedRoutes(api.KindCalendar), namedRoutes(api.KindPause), namedRoutes(api.KindResource), namedRoutes(api.KindScope),
+)
+
+// operation is a route of the API and its entry in the OpenAPI document.
+type operation struct {
+	method     string
+	path       string
+	id         string
+	summary    string
+	needs      access
+	common     []reflect.Type // the parts of [commonParams] that apply
+	body       bodyKind
+	status     int          // on success; 0 is 200
+	response   reflect.Type // type of the JSON response; nil: media applies
+	media      string
+	handler    handler
+	kind       string // of the definitions that the handler serves; see namedRoutes
+	takesCalls bool   // the key of a call trigger replaces a token
+	standalone bool   // also available on a member that is not part of a cluster
+
+	// auditAction is the action to record in the audit log before the operation runs. It is only set for operations
+	// outside the replicated state, since changes to the state are recorded with the change.
+	auditAction string
+}
+
+// patterns returns the paths in the format of ServeMux.
+func (op operation) patterns() []string {
+	switch op.path {
+	case "/":
+		return []string{"/{$}"}
+	case "/ui/":
+		return []string{"/ui", "/ui/"}
+	case "/v1":
+		return []string{"/v1", "/v1/{$}"} // clients may append a path to an address that ends with a slash
+	}
+	if strings.HasPrefix(op.path, pingPrefix) {
+		return []string{op.path, op.path + "/{$}"} // curl would take a redirect for a success
+	}
+	return []string{op.path}
+}
+
+// bodyKind is the type of a request body.
+type bodyKind uint8
+
+const (
+	bodyNone         bodyKind = iota
+	bodyJob                   // a job
+	bodyConfig                // the settings
+	bodyJobs                  // a declaration, or a list of jobs
+	bodyFile                  // a form with a file
+	bodyStream                // a snapshot
+	bodySecret                // the value of a secret
+	bodyLogin                 // a token
+	bodyLoginStart            // where a login leads
+	bodyBulk                  // names of jobs
+	bodyOptionalJobs          // like bodyJobs, but optional
+	bodyMove                  // new schedules
+	bodyNamed                 // a calendar, pause, resource or scope
+	bodyValues                // parameters or results; optional
+	bodyBackfill              // jobs and dates
+	bodyOutput                // of a run elsewhere
+	bodyToken                 // what a new token may do
+)
+
+// Combinations of common parameters.
+var (
+	prettyOnly       = []reflect.Type{typeOf[pretty]()}
+	plainRead        = []reflect.Type{typeOf[consistent]()}
+	prettyRead       = []reflect.Type{typeOf[consistent](), typeOf[pretty]()}
+	plainWrite       = []reflect.Type{typeOf[idempotent]()}
+	prettyWrite      = []reflect.Type{typeOf[idempotent](), typeOf[pretty]()}
+	conditionalWrite = []reflect.Type{typeOf[conditional](), typeOf[idempotent](), typeOf[pretty]()}
+)
+
+func typeOf[T any]() reflect.Type { return reflect.TypeFor[T]() }
+
+const (
+	plainText = "text/plain"
+	sse       = "text/event-stream"
+	octets    = "application/octet-stream"
+	anything  = "*/*"
+)
+
+// access is what an operation asks of its caller. The zero value asks nothing.
+type access struct {
+	role  orrery.Role
+	reach reach
+}
+
+// reach says where a role is needed.
+type reach uint8
+
+const (
+	anyone    reach = iota // nowhere, and no token
+	anyCaller              // nowhere
+	someScope              // in the scope of the object that the operation reads or changes
+	allScopes              // in the whole cluster
+)
+
+var (
+	public       = access{}
+	knownCaller  = access{reach: anyCaller}
+	readScope    = access{orrery.RoleRead, someScope}
+	runScope     = access{orrery.RoleRun, someScope}
+	writeScope   = access{orrery.RoleWrite, someScope}
+	adminScope   = access{orrery.RoleAdmin, someScope}
+	readCluster  = access{orrery.RoleRead, allScopes}
+	writeCluster = access{orrery.RoleWrite, allScopes}
+	adminCluster = access{orrery.RoleAdmin, allScopes}
+)
+
+// narrowParams are those of every operation that reads in some scope.
+type narrowParams struct {
+	Scope string `query:"scope" doc:"only what belongs to this scope"`
+}
+
+func (op operation) narrows() bool { return op.method == http.MethodGet && op.needs.reach == someScope }

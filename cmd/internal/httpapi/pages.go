@@ -1,0 +1,98 @@
+package httpapi
+
+import (
+	"fmt"
+	"html/template"
+	"net/http"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/web"
+)
+
+var pageRoutes = []operation{{
+	method:     "GET",
+	path:       "/",
+	id:         "start",
+	summary:    "redirect to the web interface or, if it is disabled, a page with links",
+	standalone: true,
+	media:      "text/html",
+	handler:    plain(showStartPage),
+}, {
+	method:     "GET",
+	path:       "/ui/",
+	id:         "ui",
+	summary:    "the web interface and its files",
+	standalone: true,
+	media:      "text/html",
+	handler:    plain(serveUI),
+}, {
+	method:     "GET",
+	path:       "/openapi.json",
+	id:         "openapi",
+	summary:    "this document",
+	standalone: true,
+	media:      "application/json",
+	handler:    plain(serveOpenAPI),
+}}
+
+// startPage is shown to browsers if the web interface is disabled.
+var startPage = template.Must(template.New("start").Parse(`<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<title>Orrery on {{.}}</title>
+<h1>Orrery on {{.}}</h1>
+<p>This member is running. It serves:</p>
+<ul>
+<li><a href="/v1/jobs?pretty">jobs</a>, and <a href="/v1/busy?pretty">running executions</a></li>
+<li><a href="/v1/executions?_end=50&amp;pretty">the latest executions</a></li>
+<li><a href="/v1/members?pretty">members</a>, and <a href="/v1/leader?pretty">the leader</a></li>
+<li><a href="/health">health</a> and <a href="/metrics">metrics</a></li>
+<li><a href="/openapi.json">the API</a>, as an OpenAPI document</li>
+</ul>
+<p>If the browser asks for a name and a password, enter an API token as the password. In a terminal: <code>orrery job list</code>.</p>
+</html>
+`))
+
+// showStartPage redirects to the web interface or, if it is disabled, shows a page with links.
+func showStartPage(c *call) error {
+	if c.api.pages.Load() {
+		c.w.Header().Set("Location", "ui/") // relative, since a proxy may serve the API under a prefix
+		c.w.WriteHeader(http.StatusSeeOther)
+		return nil
+	}
+	name := "this machine"
+	if c.api.Gate.isOpen() {
+		if name = c.api.self; c.api.opts.NoCluster != nil {
+			return c.api.opts.NoCluster
+		}
+	}
+	h := c.w.Header()
+	h.Set("Content-Type", "text/html; charset=utf-8")
+	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
+	return startPage.Execute(c.w, name)
+}
+
+// serveUI serves a file of the web interface.
+func serveUI(c *call) error {
+	name, below := strings.CutPrefix(c.r.URL.Path, "/ui/")
+	if !below || !c.api.pages.Load() {
+		return showStartPage(c)
+	}
+	file := web.Find(name)
+	if file == nil {
+		return orrery.Errorf(orrery.NotFound, "the web interface has no file %q: start at ui/", name)
+	}
+	file.Serve(c.w, c.r, c.w.acceptsGzip)
+	return nil
+}
+
+func serveOpenAPI(c *call) error {
+	text, err := c.api.document()
+	if err != nil {
+		return fmt.Errorf("describe the API: %w", err)
+	}
+	c.w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	return c.send(http.StatusOK, text)
+}

@@ -1,0 +1,125 @@
+package httpapi
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+)
+
+// peerTimeout is how long to wait for another member's output or status, for which there is a local fallback.
+const peerTimeout = 2 * time.Second
+
+// peers makes this member's own requests to the API of others. It implements [status.Peers].
+type peers struct{ backend Backend }
+
+// get sends a request with some headers, which may be nil.
+func (p peers) get(ctx context.Context, member, path string, h http.Header) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://member"+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(r.Header, h)
+	return p.backend.RoundTripper(member).RoundTrip(r)
+}
+
+// getFor is get on behalf of a caller. A request is passed on only once.
+func (p peers) getFor(c *gateway.Client, member, path string, h http.Header) (*http.Response, error) {
+	if c.Caller().Forwarded {
+		return nil, errors.New("it was already forwarded")
+	}
+	addCaller(h, c)
+	return p.get(c.Context(), member, path, h)
+}
+
+// addCaller adds the caller and the required log index to a request to another member.
+func addCaller(h http.Header, c *gateway.Client) {
+	describeCaller(h, c.Caller())
+	if index := c.MinIndex(); index > 0 {
+		h.Set(headerIndex, strconv.FormatUint(index, 10))
+	}
+}
+
+// read gives the body of a successful response to decode, within peerTimeout.
+func (p peers) read(c *gateway.Client, member, path string, decode func(io.Reader) error) error {
+	ctx, cancel := context.WithTimeout(c.Context(), peerTimeout)
+	defer cancel()
+	response, err := p.getFor(c.WithContext(ctx), member, path, http.Header{})
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	switch response.StatusCode {
+	case http.StatusOK:
+		return decode(response.Body)
+	case http.StatusNotFound:
+		return status.ErrNotServed
+	}
+	return fmt.Errorf("it answered %s", response.Status)
+}
+
+func readJSON[T any](p peers, c *gateway.Client, member, path string) (v T, err error) {
+	err = p.read(c, member, path, func(body io.Reader) error { return json.NewDecoder(body).Decode(&v) })
+	return v, err
+}
+
+func (p peers) Status(c *gateway.Client, member string) (api.Status, error) {
+	return readJSON[api.Status](p, c, member, "/v1/status")
+}
+
+func (p peers) Overview(c *gateway.Client, member string) (api.Overview, error) {
+	return readJSON[api.Overview](p, c, member, "/v1/overview")
+}
+
+func (p peers) Liveness(ctx context.Context, member string) (h api.Health, err error) {
+	response, err := p.get(ctx, member, "/health/live", nil)
+	if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.Expired {
+		return h, status.ErrExpired
+	} else if err != nil {
+		return h, err
+	}
+	defer response.Body.Close()
+	_ = json.NewDecoder(response.Body).Decode(&h) // any response proves that it is alive
+	return h, nil
+}
+
+// members returns the leader's list of members, which has their resources, or else this member's.
+func (p peers) members(c *gateway.Client) []api.Member {
+	if leader := p.backend.Leader(); leader != "" && leader != p.backend.Self().Name {
+		if members, err := readJSON[[]api.Member](p, c, leader, "/v1/members"); err == nil {
+			return members
+		}
+	}
+	return c.Members()
+}
+
+const (
+	// withheldPath is served only to members: it is not an operation of the API.
+	withheldPath = "/withheld"
+
+	// maxWithheldBytes limits its answer: some thousand names.
+	maxWithheldBytes = 64 << 10
+)
+
+// withheld is a [withheld.Ask].
+func (p peers) withheld(ctx context.Context, member string) (names []string) {
+	response, err := p.get(ctx, member, withheldPath, nil)
+	if err != nil {
+		return nil
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(response.Body, maxWithheldBytes)).Decode(&names) != nil {
+		return nil
+	}
+	return names
+}

@@ -1,0 +1,149 @@
+package httpapi
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+var runRoutes = []operation{{
+	method: "POST",
+	path:   "/v1/jobs/{job}",
+	id:     "runJob",
+	summary: "run a job, with the values of its parameters in the body. A request that is signed with the key of a call trigger, or has it as its password, " +
+		"books a run and gets status 202",
+	needs:      runScope,
+	takesCalls: true,
+	common:     prettyWrite,
+	body:       bodyValues,
+	response:   typeOf[api.Job](),
+	handler:    withParams(runJob),
+}, {
+	method:     "POST",
+	path:       "/v1/jobs/{job}/run",
+	id:         "runJobToo",
+	summary:    "run a job; the same as POST /v1/jobs/{job}",
+	needs:      runScope,
+	takesCalls: true,
+	common:     prettyWrite,
+	body:       bodyValues,
+	response:   typeOf[api.Job](),
+	handler:    withParams(runJob),
+}, {
+	method:   "POST",
+	path:     "/v1/jobs/{job}/rerun-early",
+	id:       "rerunEarly",
+	summary:  "repeat the runs that came early because the cluster's time was ahead",
+	needs:    runScope,
+	common:   prettyWrite,
+	response: typeOf[api.Rerun](),
+	handler:  plain(rerunEarly),
+}, {
+	method:   "POST",
+	path:     "/v1/jobs/{job}/executions/{id}/cancel",
+	id:       "cancelExecution",
+	summary:  "cancel an execution on all its members",
+	needs:    runScope,
+	common:   prettyWrite,
+	response: typeOf[api.Execution](),
+	handler:  plain(cancelExecution),
+}, {
+	method:   "POST",
+	path:     "/v1/executions/{id}/release",
+	id:       "releaseExecution",
+	summary:  "let an execution start that waits for other jobs, for a pause to end or for its job to be enabled",
+	needs:    runScope,
+	common:   prettyWrite,
+	response: typeOf[[]api.Execution](),
+	handler:  plain(releaseExecution),
+}, {
+	method:   "POST",
+	path:     "/v1/executions/{id}/retry",
+	id:       "retryExecution",
+	summary:  "run again what did not succeed in an execution or, if it succeeded, after it; the response is the first new execution",
+	needs:    runScope,
+	common:   prettyWrite,
+	response: typeOf[[]api.Execution](),
+	handler:  plain(retryExecution),
+}, {
+	method:   "POST",
+	path:     "/v1/executions/{id}/done",
+	id:       "markDone",
+	summary:  "replace an execution with a success that does not run, with the results in the body",
+	needs:    runScope,
+	common:   prettyWrite,
+	body:     bodyValues,
+	response: typeOf[[]api.Execution](),
+	handler:  plain(markDone),
+}}
+
+type runParams struct {
+	Wait   time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
+	Date   string        `query:"date" doc:"the date that the run is for, such as 2027-05-06; default today, moved by for_date"`
+	Strict bool          `query:"strict" doc:"refuse values for a job without params, instead of ignoring the body"`
+	At     string        `query:"at" doc:"-"`
+	Key    string        `query:"key" doc:"-"`
+}
+
+// runJob starts an execution. With the parameter wait, it responds when the execution has ended or the time is up.
+func runJob(c *call, q runParams) error {
+	client, request := c.client(), runs.Request{Job: c.r.PathValue("job"), Date: q.Date, Strict: q.Strict}
+	switch {
+	case c.delivery != nil:
+		return bookCall(c)
+	case q.At != "" || q.Key != "":
+		return orrery.Invalidf("at and key: this route runs the job now: expected POST /v1/jobs/%s/bookings", request.Job)
+	case c.r.ContentLength != 0:
+		request.Values = c.values
+	}
+	done, view, err := runs.Start(client, request)
+	if err != nil {
+		return err
+	}
+	c.setResultHeaders(done)
+	c.w.Header().Set("Location", c.r.URL.RequestURI())
+	if q.Wait == 0 && done.Job != nil {
+		return showJob(c, http.StatusOK, done.Job)
+	}
+	if q.Wait > 0 {
+		outcome, err := runs.Await(client, done.GetExecution(), q.Wait, func() { c.extendDeadline(time.Minute) })
+		if err != nil {
+			return err
+		}
+		if outcome != orrery.OutcomeNone {
+			c.w.Header().Set(headerOutcome, outcome.String())
+		}
+	}
+	if now, err := client.PeekJob(request.Job); err == nil { // an ephemeral job is gone
+		view = now
+	}
+	return showJob(c, http.StatusOK, view)
+}
+
+func rerunEarly(c *call) error { return c.reply(runs.RerunEarly(c.client(), c.r.PathValue("job"))) }
+
+func cancelExecution(c *call) error {
+	return c.reply(runs.Cancel(c.client(), c.r.PathValue("job"), c.r.PathValue("id")))
+}
+
+func releaseExecution(c *call) error { return c.reply(runs.Release(c.client(), c.r.PathValue("id"))) }
+
+func retryExecution(c *call) error { return repair(c, &orrerypb.Repair{}) }
+
+func markDone(c *call) error {
+	results, err := c.values()
+	if err != nil {
+		return err
+	}
+	return repair(c, &orrerypb.Repair{Done: true, Results: results})
+}
+
+func repair(c *call, r *orrerypb.Repair) error {
+	parts, done, err := runs.Repair(c.client(), c.r.PathValue("id"), r)
+	c.setResultHeaders(done)
+	return c.reply(parts, err)
+}

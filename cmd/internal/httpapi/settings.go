@@ -1,0 +1,132 @@
+package httpapi
+
+import (
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
+)
+
+// There are two pauses of the whole cluster. Dkron's paths pause writes to jobs while scheduling continues; Orrery's
+// pause the schedule.
+
+var settingsRoutes = []operation{{
+	method:   "GET",
+	path:     "/v1/cluster/config",
+	id:       "getConfig",
+	summary:  "the settings that all members share",
+	needs:    readScope,
+	common:   prettyRead,
+	response: typeOf[api.ClusterConfig](),
+	handler:  plain(getConfig),
+}, {
+	method:   "PUT",
+	path:     "/v1/cluster/config",
+	id:       "putConfig",
+	summary:  "replace the settings that all members share",
+	needs:    adminCluster,
+	common:   plainWrite,
+	body:     bodyConfig,
+	response: typeOf[api.ClusterConfig](),
+	handler:  plain(putConfig),
+}, {
+	method:   "GET",
+	path:     "/v1/pause",
+	id:       "getPause",
+	summary:  "whether creating and changing jobs is paused",
+	needs:    readScope,
+	common:   plainRead,
+	response: typeOf[api.Paused](),
+	handler:  plain(showWritesPaused),
+}, {
+	method:   "POST",
+	path:     "/v1/pause",
+	id:       "pause",
+	summary:  "refuse to create or change jobs; scheduling, runs, toggles and deletes continue",
+	needs:    writeCluster,
+	common:   plainWrite,
+	response: typeOf[api.Paused](),
+	handler:  plain(pauseWrites),
+}, {
+	method:   "POST",
+	path:     "/v1/unpause",
+	id:       "unpause",
+	summary:  "allow jobs to be created and changed again",
+	needs:    writeCluster,
+	common:   plainWrite,
+	response: typeOf[api.Paused](),
+	handler:  plain(resumeWrites),
+}, {
+	method:   "GET",
+	path:     "/v1/schedule",
+	id:       "getSchedule",
+	summary:  "whether the schedule is paused",
+	needs:    readScope,
+	common:   plainRead,
+	response: typeOf[api.Paused](),
+	handler:  plain(showSchedulePaused),
+}, {
+	method:   "POST",
+	path:     "/v1/schedule/pause",
+	id:       "pauseSchedule",
+	summary:  "stop firing due times; the jobs' misfire policies decide which of them run later",
+	needs:    writeCluster,
+	common:   plainWrite,
+	response: typeOf[api.Paused](),
+	handler:  plain(pauseSchedule),
+}, {
+	method:   "POST",
+	path:     "/v1/schedule/resume",
+	id:       "resumeSchedule",
+	summary:  "resume firing due times",
+	needs:    writeCluster,
+	common:   plainWrite,
+	response: typeOf[api.Paused](),
+	handler:  withParams(resumeSchedule),
+}}
+
+// showSettings responds with a part of the settings.
+func showSettings(c *call, part func(gateway.Settings) any) error {
+	client := c.client()
+	s, err := client.Settings()
+	if err == nil {
+		client.ReportIndex()
+	}
+	return c.reply(part(s), err)
+}
+
+func getConfig(c *call) error {
+	return showSettings(c, func(s gateway.Settings) any { return api.FromConfig(s.Config) })
+}
+
+func showWritesPaused(c *call) error {
+	return showSettings(c, func(s gateway.Settings) any { return api.Paused{Paused: s.WritesPaused} })
+}
+
+func showSchedulePaused(c *call) error {
+	return showSettings(c, func(s gateway.Settings) any { return api.Paused{Paused: s.SchedulePaused} })
+}
+
+// putConfig replaces all settings. Missing fields get their defaults.
+func putConfig(c *call) error {
+	var sent api.ClusterConfig
+	if err := c.decodeBody(&sent); err != nil {
+		return err
+	}
+	cfg, err := sent.ToDomain()
+	if err != nil {
+		return err
+	}
+	return c.reply(api.FromConfig(cfg.WithDefaults()), c.client().SetConfig(cfg))
+}
+
+func pauseWrites(c *call) error {
+	return c.reply(api.Paused{Paused: true}, c.client().PauseWrites(true))
+}
+func resumeWrites(c *call) error { return c.reply(api.Paused{}, c.client().PauseWrites(false)) }
+func pauseSchedule(c *call) error {
+	return c.reply(api.Paused{Paused: true}, c.client().PauseSchedule(true))
+}
+
+func resumeSchedule(c *call, q missedParams) error {
+	return c.reply(api.Paused{}, pauses.ResumeSchedule(c.client(), q.value()))
+}

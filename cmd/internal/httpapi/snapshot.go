@@ -1,0 +1,86 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+var snapshotRoutes = []operation{{
+	method:      "GET",
+	path:        "/v1/snapshot",
+	id:          "snapshot",
+	summary:     "a snapshot of the current state",
+	needs:       adminCluster,
+	auditAction: store.ActionTakeSnapshot,
+	media:       octets,
+	handler:     plain(saveSnapshot),
+}, {
+	method:      "POST",
+	path:        "/v1/snapshot",
+	id:          "restoreSnapshot",
+	summary:     "replace the state of the cluster with a snapshot",
+	needs:       adminCluster,
+	auditAction: store.ActionRestoreSnapshot,
+	body:        bodyStream,
+	response:    typeOf[string](),
+	handler:     withParams(restoreSnapshot),
+}, {
+	method:   "POST",
+	path:     "/v1/snapshot:plan",
+	id:       "planRestore",
+	summary:  "preview a restore: the missed work that it would skip, or run with run_missed",
+	needs:    adminCluster,
+	common:   prettyOnly,
+	body:     bodyStream,
+	response: typeOf[api.RestorePlan](),
+	handler:  plain(planRestore),
+}}
+
+// saveSnapshot sends a snapshot of the leader's state. If it fails midway, the connection is aborted.
+func saveSnapshot(c *call) error {
+	self := c.api.backend.Self()
+	switch standing := c.api.backend.Standing(); {
+	case c.api.isLeader():
+	case standing.Leader != "" && !c.who.Forwarded:
+		return forward(c, standing.Leader, self.Name+" is not the leader")
+	case !self.Server:
+		return toServer(c)
+	case !standing.CaughtUp:
+		return orrery.Errorf(orrery.Unavailable, "%s may not have the latest state: %s", self.Name, standing.Waits)
+	default:
+		c.warn(self.Name + " knows no leader: this answer may be outdated")
+	}
+	c.w.Header().Set("Content-Type", "application/octet-stream")
+	c.w.Header().Set("Content-Disposition", `attachment; filename="orrery.snapshot"`)
+	return c.api.backend.Backup(c.r.Context(), slowWriter{c.w, c})
+}
+
+type restoreSnapshotParams struct {
+	RunMissed bool `query:"run_missed" doc:"run the work that was due or open since the snapshot, according to each job's misfire and on_lost"`
+}
+
+// restoreSnapshot replaces the state of the cluster.
+func restoreSnapshot(c *call, q restoreSnapshotParams) error {
+	if done, err := toLeader(c); done {
+		return err
+	}
+	if err := c.api.backend.Restore(c.r.Context(), slowBody{c}, q.RunMissed); err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, "restored")
+}
+
+// planRestore says what restoreSnapshot would do.
+func planRestore(c *call) error {
+	if done, err := toLeader(c); done {
+		return err
+	}
+	r, err := c.api.backend.PlanRestore(c.r.Context(), slowBody{c})
+	if err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, api.FromRestoration(r))
+}

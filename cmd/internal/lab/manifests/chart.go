@@ -1,0 +1,96 @@
+//go:build ignore
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/google/go-cmp/cmp"
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
+	"helm.sh/helm/v4/pkg/chart/v2/loader"
+	"helm.sh/helm/v4/pkg/engine"
+	"sigs.k8s.io/kustomize/api/provider"
+	"sigs.k8s.io/kustomize/api/resmap"
+)
+
+// refused has values that the chart must reject, with a part of the error.
+var refused = map[string]string{
+	"servers: 2":                      "servers",
+	"replicas: 3":                     "replicas",
+	`secret: ""`:                      "secret",
+	"config: {encrypt: x}":            "config.encrypt",
+	"config: {stop-timeout: soon}":    "soon",
+	"serviceMonitor: {enabled: true}": "tokenSecret",
+	"extraVolumes: [{name: scripts}]": "mountPath",
+}
+
+// checkChart verifies that the chart equals the manifests by default, is valid with every value set, and rejects
+// wrong values.
+func checkChart(manifests resmap.ResMap) error {
+	plain, err := renderChart("orrery", "")
+	if err != nil {
+		return err
+	}
+	if diff := cmp.Diff(byName(manifests), byName(plain)); diff != "" {
+		return fmt.Errorf("-deploy/kubernetes +deploy/helm:\n%s", diff)
+	}
+	values, err := os.ReadFile("cmd/internal/lab/manifests/testdata/values.yaml")
+	if err != nil {
+		return err
+	}
+	full, err := renderChart("jobs", string(values))
+	if err == nil {
+		err = checkObjects(full)
+	}
+	if err != nil {
+		return fmt.Errorf("with all values: %w", err)
+	}
+	for values, want := range refused {
+		if _, err := renderChart("orrery", values); err == nil || !strings.Contains(err.Error(), want) {
+			return fmt.Errorf("with %s: got the error %v, want one about %s", values, err, want)
+		}
+	}
+	return nil
+}
+
+// renderChart renders deploy/helm as helm template does.
+func renderChart(release, valuesYAML string) (resmap.ResMap, error) {
+	chart, err := loader.LoadDir("deploy/helm")
+	if err != nil {
+		return nil, err
+	}
+	values, err := common.ReadValues([]byte(valuesYAML))
+	if err != nil {
+		return nil, err
+	}
+	if values, err = util.ToRenderValues(chart, values, common.ReleaseOptions{Name: release, Namespace: "default"}, nil); err != nil {
+		return nil, err
+	}
+	files, err := engine.Engine{Strict: true}.RenderWithContext(context.Background(), chart, values)
+	if err != nil {
+		return nil, err
+	}
+	var all strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if strings.HasSuffix(name, ".yaml") {
+			fmt.Fprintf(&all, "\n---\n%s", files[name])
+		}
+	}
+	return resmap.NewFactory(provider.NewDefaultDepProvider().GetResourceFactory()).NewResMapFromBytes([]byte(all.String()))
+}
+
+// byName returns the objects as normalized YAML, by kind and name.
+func byName(objects resmap.ResMap) map[string]string {
+	all := map[string]string{}
+	for _, r := range objects.Resources() {
+		text, _ := r.AsYAML() // it was parsed from YAML
+		all[r.GetKind()+" "+r.GetName()] = string(text)
+	}
+	return all
+}

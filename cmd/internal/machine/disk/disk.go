@@ -1,0 +1,213 @@
+// Package disk gives a member's data directory to one agent at a time, and numbers its agents.
+package disk
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"syscall"
+	"time"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
+)
+
+// Dir is the data directory of a member, locked for this agent.
+type Dir struct {
+	unlock  func() error
+	db      *bbolt.DB
+	lineage []uint64    // the latest incarnations, ascending
+	file    os.FileInfo // of db, when it was opened
+}
+
+// Open locks a data directory, creating it if needed. The error says which process uses the directory, what is
+// not writable, or what is damaged and how to recover. Damaged files are never deleted.
+func Open(dir string) (*Dir, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, withoutPath(err))
+	}
+	unlock, err := lockDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	path := filepath.Join(dir, fileName)
+	db, lineage, err := openFile(path)
+	if err == nil {
+		file, _ := os.Stat(path) // if nil, Intact only detects a deletion
+		return &Dir{unlock: unlock, db: db, lineage: lineage, file: file}, nil
+	}
+	_ = unlock()
+	if errors.Is(err, os.ErrPermission) {
+		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, err)
+	}
+	if errors.Is(err, syscall.ENOSPC) {
+		return nil, fmt.Errorf("data-dir %s: %w: free some space", dir, err)
+	}
+	return nil, fmt.Errorf("cannot read this member's incarnation from %s: %w. "+
+		"Without it, attempts of an earlier agent could start again if the clock was set back since. "+
+		"Restore the file from a backup or, once the clock is right, move it away and start again", path, err)
+}
+
+// withoutPath returns the system's message without the operation and the path.
+func withoutPath(err error) error {
+	var pathErr *os.PathError
+	if errors.As(err, &pathErr) {
+		return pathErr.Err
+	}
+	return err
+}
+
+// Incarnation durably starts a new incarnation of the agent and returns its number. It is higher than all
+// previous ones and at least now in Unix seconds, so it increases even if the directory was lost.
+func (d *Dir) Incarnation(now time.Time) (uint64, error) { return d.follow(d.lineage, now) }
+
+// Disown durably replaces the current incarnation in the lineage by a higher one, because another machine has the same
+// number. Call it after [Dir.Incarnation].
+func (d *Dir) Disown(now time.Time) error {
+	_, err := d.follow(d.lineage[:len(d.lineage)-1], now)
+	return err
+}
+
+// follow stores a lineage of the kept incarnations and a new one, which it returns.
+func (d *Dir) follow(kept []uint64, now time.Time) (uint64, error) {
+	next := uint64(max(now.Unix(), 1))
+	if d.Used() {
+		next = max(next, slices.Max(d.lineage)+1)
+	}
+	lineage := append(slices.Clone(kept[max(0, len(kept)-actors.MaxLineage+1):]), next)
+	if err := writeLineage(d.db, lineage); err != nil {
+		return 0, fmt.Errorf("store incarnation %d: %w", next, err)
+	}
+	d.lineage = lineage
+	return next, nil
+}
+
+// Lineage returns the latest incarnations that ran in the directory, ascending. The slice must not be modified.
+func (d *Dir) Lineage() []uint64 { return d.lineage }
+
+// Used reports whether an agent has run in the directory before. Call it before [Dir.Incarnation].
+func (d *Dir) Used() bool { return len(d.lineage) > 0 }
+
+// HasNotes reports whether the previous agent belonged to the first release and recorded attempts
+// here. Call it before [Dir.Incarnation].
+func (d *Dir) HasNotes() (yes bool) {
+	_ = d.db.View(func(tx *bbolt.Tx) error { // fails only once it is closed
+		yes = tx.Bucket([]byte(notesBucket)) != nil
+		return nil
+	})
+	return yes
+}
+
+var errDeleted = errors.New("its data-dir was deleted or replaced while it ran: restart the agent")
+
+// Intact returns an error if the directory, or its content, was deleted or replaced since it was opened. Files that are
+// open can still be written then, and would be gone after a restart.
+func (d *Dir) Intact() error {
+	now, err := os.Stat(d.db.Path())
+	if errors.Is(err, os.ErrNotExist) || err == nil && d.file != nil && !os.SameFile(now, d.file) {
+		return errDeleted
+	}
+	return nil
+}
+
+// Close unlocks the directory.
+func (d *Dir) Close() error { return errors.Join(d.db.Close(), d.unlock()) }
+
+// The file is shared with the first release, which also kept notes of attempts in it.
+const (
+	fileName       = "member.db"
+	memberBucket   = "member"      // the bucket with incarnationKey
+	notesBucket    = "records"     // the bucket of the first release
+	incarnationKey = "incarnation" // the latest one; older releases write only this key
+	lineageKey     = "lineage"     // the ones before it
+)
+
+// openFile opens or creates a file and reads the latest incarnations.
+func openFile(path string) (db *bbolt.DB, lineage []uint64, err error) {
+	// In a damaged file, bbolt panics on invalid pages, and pages beyond the end of the file cause a memory
+	// fault.
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if what := recover(); what != nil {
+			db, lineage, err = nil, nil, fmt.Errorf("it is damaged: %v", what)
+		}
+	}()
+	if err = makeFile(path); err == nil {
+		db, err = openBolt(path)
+	}
+	if err != nil {
+		return nil, nil, withoutPath(err)
+	}
+	err = db.View(func(tx *bbolt.Tx) error {
+		if b := tx.Bucket([]byte(memberBucket)); b != nil {
+			for value := slices.Concat(b.Get([]byte(lineageKey)), b.Get([]byte(incarnationKey))); len(value) >= 8; value = value[8:] {
+				lineage = append(lineage, binary.BigEndian.Uint64(value))
+			}
+		}
+		return nil
+	})
+	return db, lineage, err
+}
+
+func openBolt(path string) (*bbolt.DB, error) {
+	return bbolt.Open(path, 0o600, &bbolt.Options{Timeout: time.Second, FreelistType: bbolt.FreelistMapType})
+}
+
+// makeFile creates the file if it does not exist. It renames a complete file into place, since a partial
+// one, left by a full disk, would look damaged.
+func makeFile(path string) error {
+	if info, err := os.Stat(path); err == nil && info.Size() > 0 {
+		return nil
+	}
+	next := path + ".next"
+	_ = os.Remove(next) // left by a failed start
+	db, err := openBolt(next)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(db.Close(), os.Rename(next, path)); err != nil {
+		return err
+	}
+	return durable.SyncFolder(filepath.Dir(path))
+}
+
+// writeLineage durably writes the latest incarnations, at least one.
+func writeLineage(db *bbolt.DB, lineage []uint64) error {
+	var value []byte
+	for _, incarnation := range lineage {
+		value = binary.BigEndian.AppendUint64(value, incarnation)
+	}
+	last := len(value) - 8
+	return db.Update(func(tx *bbolt.Tx) error {
+		_ = tx.DeleteBucket([]byte(notesBucket)) // most files have none
+		b, err := tx.CreateBucketIfNotExists([]byte(memberBucket))
+		if err != nil {
+			return err
+		}
+		return errors.Join(b.Put([]byte(lineageKey), value[:last]), b.Put([]byte(incarnationKey), value[last:]))
+	})
+}
+
+// probeSize is the most that a member stores at a time: a result, or a chunk of output.
+const probeSize = 64 << 10
+
+// Writable returns why nothing can be stored in an existing directory, or nil. It writes a temporary
+// file, so it also detects quotas, read-only disks and a deleted directory.
+func Writable(dir string) error {
+	f, err := os.CreateTemp(dir, "probe-")
+	if err == nil {
+		_ = os.Remove(f.Name())
+		_, err = f.Write(make([]byte, probeSize))
+		err = errors.Join(err, f.Close())
+	}
+	if err != nil {
+		return withoutPath(err)
+	}
+	return nil
+}

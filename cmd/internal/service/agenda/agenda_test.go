@@ -1,0 +1,132 @@
+package agenda
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	diff "github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Compares with a naive count of each due time.
+func TestUpcomingMatchesNaiveCount(t *testing.T) {
+	schedules := []string{"* * * * *", "*/5 * * * *", "*/7 * * * *", "3 * * * *", "59 * * * *", "0 * * * *", "30 1 * * *", "*/20 * 1 * * *", "@every 90s", "@every 11m"}
+	rapid.Check(t, func(t *rapid.T) {
+		begin := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+		p := period{from: begin, to: begin.Add(time.Duration(rapid.IntRange(1, 180).Draw(t, "minutes")) * time.Minute), step: time.Duration(rapid.IntRange(1, 70).Draw(t, "step")) * time.Minute}
+		var all []jobGroup
+		for i, text := range rapid.SliceOfN(rapid.SampledFrom(schedules), 0, 12).Draw(t, "schedules") {
+			schedule, err := orrery.ParseSchedule(orrery.ScheduleSpec{Text: text, Zone: "UTC", Anchor: begin.UnixNano()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			a := jobGroup{schedule: schedule}
+			for n := range rapid.IntRange(1, 4).Draw(t, "jobs") {
+				a.names = append(a.names, fmt.Sprint(text, i, n))
+			}
+			all = append(all, a)
+		}
+		got, err := countDue(context.Background(), p, all)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want := byHand(p, all); !diff.Equal(want, got) {
+			t.Fatalf("(-want +got):\n%s", diff.Diff(want, got))
+		}
+	})
+}
+
+func byHand(p period, all []jobGroup) api.Upcoming {
+	in := func(from, to time.Time) (d api.Due) {
+		d.At, d.Jobs = from, []string{}
+		times := make([]int, len(all))
+		order := make([]int, len(all))
+		for i, a := range all {
+			order[i] = i
+			for at := from.Add(-1); ; times[i]++ {
+				if at = a.schedule.Next(at); at.IsZero() || !at.Before(to) {
+					break
+				}
+			}
+			d.Count += times[i] * len(a.names)
+		}
+		slices.SortStableFunc(order, func(x, y int) int { return cmp.Compare(times[y], times[x]) })
+		for _, i := range order {
+			if times[i] > 0 {
+				d.Jobs = append(d.Jobs, all[i].names...)
+			}
+		}
+		d.Jobs = d.Jobs[:min(len(d.Jobs), defaultBucketNames)]
+		return d
+	}
+	u := api.Upcoming{From: p.from, To: p.to, Step: int(p.step.Seconds()), Buckets: []api.Due{}, Busiest: []api.Due{}, Free: []api.Span{}}
+	for at := p.from; at.Before(p.to); at = at.Add(p.step) {
+		end := at.Add(p.step)
+		if end.After(p.to) {
+			end = p.to
+		}
+		if d := in(at, end); d.Count > 0 {
+			u.Total += d.Count
+			u.Buckets = append(u.Buckets, d)
+		}
+	}
+	minutes, free := int(p.to.Sub(p.from)/time.Minute), p.from
+	for at := p.from; !at.After(p.to); at = at.Add(time.Minute) {
+		d := in(at, at.Add(time.Minute))
+		if d.Count > 1 && d.Count*minutes > u.Total && at.Before(p.to) {
+			u.Busiest = append(u.Busiest, d)
+		}
+		if d.Count > 0 || at.Equal(p.to) {
+			if at.Sub(free) >= minFreeMinutes*time.Minute {
+				u.Free = append(u.Free, api.Span{From: free, To: at})
+			}
+			free = at.Add(time.Minute)
+		}
+	}
+	slices.SortStableFunc(u.Busiest, func(x, y api.Due) int { return cmp.Compare(y.Count, x.Count) })
+	slices.SortStableFunc(u.Free, func(x, y api.Span) int { return cmp.Compare(y.To.Sub(y.From), x.To.Sub(x.From)) })
+	u.Busiest, u.Free = u.Busiest[:min(len(u.Busiest), maxBusiest)], u.Free[:min(len(u.Free), maxFree)]
+	return u
+}
+
+// Deleted jobs are evicted once they are the majority of the cache.
+func TestAgendaEvictsDeletedJobs(t *testing.T) {
+	for deleted, left := range map[int]int{1000: 1001, 1001: 1} {
+		k := New()
+		for uid := range uint64(deleted + 1) {
+			k.cacheSchedule(&orrerypb.JobView{State: &orrerypb.JobState{Uid: uid, Version: 1}, Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Schedule: "@daily"}}})
+		}
+		if gone := k.groupJobs(time.Now(), []*orrerypb.JobState{{Uid: 5000}}, nil); gone != nil {
+			t.Errorf("a job that was deleted meanwhile is due: %v", gone)
+		}
+		k.prune([]*orrerypb.JobState{{Uid: 7}})
+		if len(k.jobs) != left || k.jobs[7].schedule == nil || k.schedules[k.jobs[7].spec] != k.jobs[7].schedule {
+			t.Errorf("%d jobs and %d schedules are known of %d, want %d", len(k.jobs), len(k.schedules), deleted+1, left)
+		}
+	}
+}
+
+// Schedules with different anchors are grouped if their due times coincide.
+func TestEqualSchedulesAreCountedOnce(t *testing.T) {
+	at := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
+	for schedule, want := range map[string]int{"@every 10m": 2, "@every 10m; 3 5 * * *": 3, "3 5 * * *": 1, "@manually": 0} {
+		k := New()
+		var enabled []*orrerypb.JobState
+		for uid, age := range []time.Duration{time.Hour, 2 * time.Hour, 63 * time.Minute} {
+			state := &orrerypb.JobState{Uid: uint64(uid), Version: 1}
+			k.cacheSchedule(&orrerypb.JobView{State: state, Record: &orrerypb.JobRecord{CreatedNs: at.Add(-age).UnixNano(), Job: &orrerypb.Job{Name: fmt.Sprint(uid), Schedule: schedule}}})
+			enabled = append(enabled, state)
+		}
+		if all := k.groupJobs(at, enabled, nil); len(all) != want {
+			t.Errorf("%s: %d schedules, want %d", schedule, len(all), want)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package agenda
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+)
+
+// Outlook returns the warnings, pauses and backfill of a job.
+func Outlook(c *gateway.Client, name string) (o api.Outlook, err error) {
+	view, err := c.Job(name)
+	if err != nil {
+		return o, err
+	}
+	k, err := c.Catalog()
+	if err != nil {
+		return o, err
+	}
+	job, state := gateway.DefinitionOf(view), view.GetState()
+	o.Warnings, o.Bookings = WaitWarnings(c, job, k.Config), int(state.GetBookings())
+	o.Pauses = api.NotNull(k.Windows(k.Pauses.OfJob(job.Name, job.Scope()), time.Now(), time.Time{}, 1))
+	for _, name := range job.Days.Calendars() {
+		o.Warnings = append(o.Warnings, k.Config.Calendars.Warning(name, k.Today()))
+	}
+	o.Warnings = api.NotNull(nonEmpty(o.Warnings...))
+	if state.GetBackfills()+state.GetAwaiting() > 0 {
+		b, err := runs.Backfill(c, name)
+		if err != nil {
+			return o, err
+		}
+		if b.Waiting+b.Running > 0 {
+			o.Backfill = &b
+		}
+	}
+	return o, nil
+}
+
+// WaitWarnings reports dates on which a job waits for a stored one that is not due.
+func WaitWarnings(c *gateway.Client, job orrery.Job, cfg orrery.ClusterConfig) []string {
+	return job.WaitWarnings(cfg, time.Now(), func(name string) (orrery.Job, bool) {
+		view, err := c.PeekJob(name)
+		return gateway.DefinitionOf(view), err == nil
+	})
+}

@@ -1,0 +1,150 @@
+package agenda
+
+import (
+	"cmp"
+	"hash/maphash"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Limits of a request.
+const (
+	maxUpcomingSpan = 35 * 24 * time.Hour // a month plus the rest of its first and last weeks
+	maxBuckets      = 7 * 24 * 60         // the minutes of a week
+	maxWindows      = 100                 // of each pause
+	maxNamed        = 60_000              // names in all buckets together, if more than defaultBucketNames per bucket are requested
+)
+
+// Query asks for the number of due times over a period.
+type Query struct {
+	From, To time.Time     // zero: now, and one day later
+	Step     time.Duration // length of a bucket, in whole minutes; 0: five
+	Job      string        // a pattern of names; "": all
+	Search   string        // part of the name, display name, owner or command
+	Fold     bool          // omit frequent jobs
+	Names    int           // of jobs, in each bucket; 0: six
+}
+
+// period is a valid Query, and the key of its cached response.
+type period struct {
+	from, to time.Time
+	step     time.Duration
+	job      string // a pattern of names
+	search   string
+	masked   bool // search does not cover possible secrets
+	fold     bool // omit frequent jobs
+	names    int  // names per bucket; 0 is defaultBucketNames
+}
+
+func periodOf(c *gateway.Client, q Query, now time.Time) (period, error) {
+	p := period{
+		from: cmp.Or(q.From, now).UTC().Truncate(time.Minute), to: q.To.UTC(), step: cmp.Or(q.Step, 5*time.Minute),
+		job: q.Job, search: strings.TrimSpace(q.Search), masked: !c.SeesAllSecrets(), fold: q.Fold, names: q.Names,
+	}
+	if q.To.IsZero() {
+		p.to = p.from.Add(24 * time.Hour)
+	}
+	if late := p.to.Sub(p.to.Truncate(time.Minute)); late > 0 {
+		p.to = p.to.Add(time.Minute - late)
+	}
+	_, wrong := path.Match(p.job, "")
+	switch length := p.to.Sub(p.from); {
+	case length <= 0 || length > maxUpcomingSpan:
+		return p, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later", p.to.Format(time.RFC3339), p.from.Format(time.RFC3339), maxUpcomingSpan/(24*time.Hour))
+	case p.step%time.Minute != 0:
+		return p, orrery.Invalidf("step %s: expected whole minutes, such as 5m or 1h", p.step)
+	case length > maxBuckets*p.step:
+		return p, orrery.Invalidf("step %s: results in more than %d buckets: expected at least %s", p.step, maxBuckets, (length/maxBuckets + time.Minute - 1).Truncate(time.Minute))
+	case p.names > defaultBucketNames && p.names*int((length+p.step-1)/p.step) > maxNamed:
+		return p, orrery.Invalidf("names %d: results in more than %d names in all buckets: expected fewer, or a shorter period", p.names, maxNamed)
+	case wrong != nil:
+		return p, orrery.Invalidf("job %q: expected a name; * and ? are wildcards", p.job)
+	}
+	return p, nil
+}
+
+// cachedUpcoming is a cached answer, valid as long as the same versions of the same jobs are enabled.
+type cachedUpcoming struct {
+	period
+	jobs   uint64 // hash of the jobs' uids and versions, and the revision of the pauses
+	answer api.Upcoming
+}
+
+// maxCachedUpcoming is the number of cached answers: a few open calendar pages, each with its days and hours.
+const maxCachedUpcoming = 16
+
+// Upcoming returns the number of due times over a period. The error is Invalid if the query exceeds a limit.
+func (a *Agenda) Upcoming(c *gateway.Client, q Query) (answer api.Upcoming, err error) {
+	p, err := periodOf(c, q, time.Now())
+	if err != nil {
+		return answer, err
+	}
+	k, err := c.Catalog()
+	if err != nil {
+		return answer, err
+	}
+	enabled, err := a.lockAndList(c, k, p)
+	if err != nil {
+		return answer, err
+	}
+	defer a.lock.Release(1)
+	answer, err = a.answer(c, p, enabled, k)
+	answer.Paused, answer.Holidays, answer.Pauses = k.SchedulePaused, holidays(k.Config.Calendars, p.from, p.to), k.Windows(k.ShownPauses(), p.from, p.to, maxWindows)
+	return answer, err
+}
+
+// answer counts the due times, or returns the cached answer.
+func (a *Agenda) answer(c *gateway.Client, p period, enabled []*orrerypb.JobState, k gateway.Catalog) (api.Upcoming, error) {
+	var h maphash.Hash
+	h.SetSeed(a.seed)
+	maphash.WriteComparable(&h, k.Revision)
+	for _, s := range enabled {
+		maphash.WriteComparable(&h, [2]uint64{s.GetUid(), s.GetVersion()})
+	}
+	jobs := h.Sum64()
+	for _, known := range a.answers {
+		if known.period == p && known.jobs == jobs {
+			return known.answer, nil
+		}
+	}
+	if err := a.loadSchedules(c, enabled); err != nil {
+		return api.Upcoming{}, err
+	}
+	var folded []jobGroup
+	all := a.groupJobs(p.from, enabled, k.Pauses)
+	if p.fold {
+		folded, all = splitFrequent(all, p.from)
+	}
+	answer, err := countDue(c.Context(), p, all)
+	if err != nil {
+		return answer, err
+	}
+	for _, group := range folded {
+		answer.Folded += len(group.names)
+	}
+	a.answers = append(a.answers, cachedUpcoming{p, jobs, answer})
+	a.answers = a.answers[max(0, len(a.answers)-maxCachedUpcoming):]
+	return answer, nil
+}
+
+// holidays returns the dates of all calendars in a period, at most maxHolidays. Weekdays would drown the others.
+func holidays(calendars *orrery.Calendars, from, to time.Time) (all []api.Holiday) {
+	const maxHolidays = 1000
+	for _, c := range calendars.All() {
+		c.Dates = slices.DeleteFunc(slices.Clone(c.Dates), func(entry string) bool { return strings.TrimSpace(entry) >= "A" })
+		dates := orrery.NewCalendars(c)
+		for date := orrery.DateOf(from, time.UTC) - 1; date <= orrery.DateOf(to, time.UTC)+1; date++ { // in any time zone
+			if name, has := dates.On(c.Name, date); has && len(all) < maxHolidays {
+				all = append(all, api.Holiday{Date: date.String(), Calendar: c.Name, Name: name})
+			}
+		}
+	}
+	return all
+}

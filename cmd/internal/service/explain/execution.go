@@ -1,0 +1,529 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Lines formats an explanation for a terminal.
+func Lines(w api.Why) []string {
+	lines := []string{w.Text}
+	switch {
+	case w.RuleIsDefault:
+		lines = append(lines, "The default is "+w.Rule+".")
+	case w.Rule != "":
+		lines = append(lines, "The job sets "+w.Rule+".")
+	}
+	if w.Place != "" {
+		lines = append(lines, w.Place)
+	}
+	if w.Output != "" {
+		lines = append(lines, "Its output ends with:")
+		for line := range strings.Lines(w.Output) {
+			lines = append(lines, "  "+strings.TrimRight(line, "\r\n"))
+		}
+	}
+	for _, m := range w.Members {
+		if m.Against != "" {
+			lines = append(lines, m.Name+" "+m.Against+".")
+		}
+	}
+	if !w.Due.IsZero() && w.Execution != "" {
+		lines = append(lines, "This is execution "+w.Execution+".")
+	}
+	return lines
+}
+
+// rule is the field of a job that decided an outcome, formatted as in a definition.
+type rule struct {
+	text      string
+	isDefault bool // the job does not set the field
+}
+
+func ruleOf(field string, value any, isDefault bool) rule {
+	if d, is := value.(time.Duration); is {
+		value = text.FormatDuration(d)
+	}
+	return rule{fmt.Sprintf("%s: %v", field, value), isDefault}
+}
+
+// FromRecord explains an execution from its record alone, without current members or the audit log. job is the
+// version that the execution was created from.
+func FromRecord(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
+	return Cluster{}.describe(r, job)
+}
+
+// describe explains an execution from its record, its version of the job and the current members.
+func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
+	w := api.Why{Execution: api.FormatID(r.GetId()), JobName: r.GetJobName(), State: api.StateOf(r)}
+	where, paused := c.placement(job), c.drainPaused()
+	var decided rule
+	wait, lacking := gate.WaitOf(r), c.aboutResources(r, job)
+	if w.Wait = string(wait); WaitsForMember(r) && len(c.Members) > 0 {
+		w.Wait = string(c.WaitOf(job).Kind)
+	}
+	switch {
+	case r.GetMarked():
+		w.Text = "It was marked as done, and did not run."
+	case lacking != "":
+		w.Text = lacking
+	case orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSkipped:
+		w.Text, decided = whySkipped(r, job)
+	case r.GetElsewhere() && (r.GetReady() || len(r.GetSlots()) > 0):
+		w.Text, decided = whyElsewhere(r, job)
+	case wait.Held():
+		w.Text, decided = c.whyHeld(r, job)
+	case WaitsForMember(r):
+		w.Text, w.Members = c.whyUnplaced(where, paused)
+	case wait == gate.ForJobs:
+		w.Text = "It is waiting for " + awaited(r) + "."
+	case wait == gate.ForOverlap, wait == gate.ForBackfill:
+		w.Text, decided = whyQueued(r, job)
+	case len(r.GetSlots()) == 0:
+		w.Text = "It never started" + because(r.GetReason(), "") + "."
+		decided = ruleForReason(orrery.Reason(r.GetReason()), job)
+	default:
+		w.Text, decided = c.whySlots(r, job)
+		if c.hasNoAlternative(r, where) {
+			w.Place = "No other member matches the job."
+		}
+	}
+	w.Rule, w.RuleIsDefault = decided.text, decided.isDefault
+	if r.GetPause() != "" && orrery.Outcome(r.GetOutcome()) != orrery.OutcomeSkipped {
+		w.Text += " After this failure, pause_after began the pause " + r.GetPause() + ", which lasts until a run succeeds or it is resumed."
+	}
+	if r.GetForced() {
+		w.Text += " A user has released it."
+	}
+	if late := c.whyLate(r, job); late != "" {
+		w.Text += " " + late
+	}
+	if short := where.Shortfall(c.Members); short != "" && len(c.Members) > 0 && endedUnplaced(r) {
+		w.Text += " Now " + short + "."
+	}
+	return w
+}
+
+// whyUnplaced explains why an execution waits for a member. paused has a phrase for each member in a pause; these
+// count as draining.
+func (c Cluster) whyUnplaced(where orrery.Placement, paused map[string]string) (sentence string, members []api.MemberWhy) {
+	for _, m := range c.Members {
+		o := placement.ObstacleOf(where, m)
+		if o.Kind == placement.Draining {
+			o.Phrase = cmp.Or(paused[m.Member], o.Phrase)
+		}
+		members = append(members, api.MemberWhy{Name: m.Member, Against: o.Phrase})
+	}
+	short := placement.ShortfallOf(where, c.Members)
+	if short.Kind == placement.Draining && len(paused) > 0 {
+		short.Summary = "every matching member is paused or draining: " + short.Members
+	}
+	return "It is waiting for a member: " + cmp.Or(short.Summary, "all matching members are full") + ".", members
+}
+
+// JobThen returns the version of the job that an execution was created from, or the current one if that version
+// is no longer kept.
+func JobThen(v *orrerypb.JobView, x *orrerypb.ExecutionRecord) orrery.Job {
+	record := v.GetRecord()
+	for _, former := range v.GetFormer() {
+		if former.GetUid() == x.GetUid() && former.GetVersion() == x.GetJobVersion() {
+			record = former
+		}
+	}
+	return wire.ToJob(record.GetJob())
+}
+
+// endedUnplaced reports whether an execution ended unassigned, possibly because no member matched.
+func endedUnplaced(r *orrerypb.ExecutionRecord) bool {
+	reason := orrery.Reason(r.GetReason())
+	return orrery.State(r.GetState()) == orrery.StateClosed && len(r.GetSlots()) == 0 && (reason == orrery.ReasonUnplaced || reason == orrery.ReasonStartDeadline)
+}
+
+// hasNoAlternative reports whether an execution runs on an unresponsive member and no other member matches its job.
+func (c Cluster) hasNoAlternative(r *orrerypb.ExecutionRecord, where orrery.Placement) bool {
+	slots := r.GetSlots()
+	return len(slots) == 1 && c.silent(slots[0]) && !slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return where.Against(m) == "" })
+}
+
+// whyQueued explains an execution that waits for other executions of its job.
+func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+	sentence = "It is waiting for an earlier execution of the job to end"
+	decided = concurrencyRule(job)
+	switch kind := orrery.CauseKind(r.GetCause()); {
+	case r.GetBackfill() != 0:
+		return "It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill.", rule{}
+	case r.GetReplacing() != 0:
+		return "It is waiting for execution " + api.FormatID(r.GetReplacing()) + ", which it replaces, to end.", decided
+	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
+	case kind == orrery.CauseCatchUp:
+		return sentence + ": missed due times run one at a time.", misfireRule(job)
+	case kind == orrery.CauseRepair:
+		return sentence + ": repairs run one at a time.", rule{}
+	case kind == orrery.CauseBackfill:
+		return sentence + ": the due times of a backfill run one at a time.", rule{}
+	}
+	return sentence + ".", decided
+}
+
+// minDelay is the shortest delay that an explanation mentions.
+const minDelay = time.Second
+
+// whyLate explains the delay between the due time and the first start, or returns "" if it is negligible.
+func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+	due, created := wire.Time(r.GetDueNs()), wire.Time(r.GetCreatedNs())
+	started := wire.Time(r.GetStartedNs())
+	switch early := due.Sub(started); {
+	case due.IsZero() || created.IsZero() || started.IsZero() || early.Abs() < minDelay || r.GetBackfill() != 0 || r.GetRepairs() != 0 || r.GetElsewhere():
+		return ""
+	case early > 0:
+		return fmt.Sprintf("It started %s early according to its member's clock: that clock or the leader's was wrong.", text.FormatDuration(early.Round(time.Second/10)))
+	}
+	assigned := started
+	if slots := r.GetSlots(); len(slots) > 0 && len(slots[0].GetAttempts()) > 0 {
+		if first := slots[0].GetAttempts()[0]; first.GetN() == 1 {
+			assigned = wire.Time(first.GetAssignedNs())
+		}
+	}
+	first, released := "for a leader", wire.Time(max(r.GetReleasedNs(), r.GetCreatedNs()))
+	if r.GetBooking() != "" {
+		first = "as a booking"
+	} else if _, paused := c.Pauses.OfJob(job.Name, job.Scope()).At(due); paused {
+		first = "for the end of a pause"
+	}
+	second := "for the jobs in wait_for"
+	if r.GetWasHeld() && len(job.WaitFor) > 0 {
+		second += " or the end of a pause"
+	} else if r.GetWasHeld() {
+		second = "while its job was paused or disabled"
+	}
+	var held []string
+	for _, part := range []struct {
+		took  time.Duration
+		until string
+	}{
+		{created.Sub(due), first},
+		{released.Sub(created), second},
+		{assigned.Sub(released), "for its turn or a free member"},
+		{started.Sub(assigned), "for its process to start"}, // by the member's clock
+	} {
+		if part.took >= minDelay {
+			held = append(held, part.took.Round(time.Second/10).String()+" "+part.until)
+		}
+	}
+	sentence := "It started " + started.Sub(due).Round(time.Second/10).String() + " late"
+	if len(held) == 0 {
+		return sentence + "."
+	}
+	if last := len(held) - 1; last > 0 {
+		held = []string{strings.Join(held[:last], ", ") + " and " + held[last]}
+	}
+	return sentence + ": it waited " + held[0] + "."
+}
+
+func formatNanos(ns int64) string { return formatTime(wire.Time(ns)) }
+
+// formatTime formats a time in UTC.
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
+
+func because(reason, member string) string {
+	if reason == "" {
+		return ""
+	}
+	return ": " + api.DescribeReason(orrery.Reason(reason), member)
+}
+
+func overlapRule(job orrery.Job) rule {
+	return ruleOf("overlap", job.Overlap, job.Overlap == orrery.OverlapAllow)
+}
+
+func misfireRule(job orrery.Job) rule {
+	return ruleOf("misfire", job.Misfire, job.Misfire == orrery.MisfireOnce)
+}
+
+func retriesRule(job orrery.Job) rule { return ruleOf("retries", job.Retry.Max, job.Retry.Max == 0) }
+
+// concurrencyRule returns the field that limits concurrent executions of a job.
+func concurrencyRule(job orrery.Job) rule {
+	switch {
+	case job.Overlap != orrery.OverlapAllow:
+	case job.Ephemeral: // otherwise two executions could succeed
+		return ruleOf("ephemeral", true, false)
+	case job.MaxParallel > 0:
+		return ruleOf("max_parallel", job.MaxParallel, false)
+	}
+	return overlapRule(job)
+}
+
+// ruleForReason returns the field responsible for a reason, if there is one.
+func ruleForReason(reason orrery.Reason, job orrery.Job) rule {
+	switch reason {
+	case orrery.ReasonDeadline:
+		return ruleOf("deadline", job.WithDefaults(orrery.ClusterConfig{}).Deadline, job.Elsewhere() && job.Deadline == 0)
+	case orrery.ReasonNoPing:
+		return ruleOf("start_deadline", job.WithDefaults(orrery.ClusterConfig{}).StartDeadline, job.StartDeadline == 0)
+	case orrery.ReasonStartDeadline:
+		return ruleOf("start_deadline", job.StartDeadline, false)
+	case orrery.ReasonTimeout:
+		return timeoutRule(job)
+	case orrery.ReasonReplaced:
+		return overlapRule(job)
+	case orrery.ReasonOverlap:
+		return concurrencyRule(job)
+	case orrery.ReasonQueueFull:
+		if job.QueueKeep == orrery.QueueKeepLatest {
+			return ruleOf("queue_keep", job.QueueKeep, false)
+		}
+		return ruleOf("queue_limit", max(job.QueueLimit, 1), job.QueueLimit <= 1)
+	case orrery.ReasonMisfire, orrery.ReasonUnplaced:
+		return misfireRule(job)
+	case orrery.ReasonDisabled:
+		return ruleOf("disabled", true, false)
+	case orrery.ReasonEarly:
+		return ruleOf("starts_at", job.StartsAt.Format(time.RFC3339), false)
+	case orrery.ReasonOver:
+		if job.Ephemeral {
+			return ruleOf("ephemeral", true, false)
+		}
+		return expiryRule(job)
+	}
+	return rule{}
+}
+
+// timeoutRule returns the shorter of the job's timeout and its executor's.
+func timeoutRule(job orrery.Job) rule {
+	const name = "timeout"
+	set, known := orrery.ExecutorOptions(job.Executor)
+	if known && slices.ContainsFunc(set.Options, func(o orrery.Option) bool { return o.Name == name }) {
+		o := set.Read(job.ExecutorConfig)
+		limit := o.Duration(name)
+		if job.Timeout == 0 || o.Has(name) && limit > 0 && limit < job.Timeout {
+			return ruleOf("executor_config."+name, limit, !o.Has(name))
+		}
+	}
+	return ruleOf(name, job.Timeout, false)
+}
+
+// whySkipped explains why a due time or a request did not run.
+func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+	reason := orrery.Reason(r.GetReason())
+	decided = ruleForReason(reason, job)
+	sentence = "It was skipped because "
+	if r.GetElsewhere() && (reason == orrery.ReasonMisfire || reason == orrery.ReasonStartDeadline) {
+		return sentence + "the cluster could not take pings at that time. Whether it ran is unknown.", rule{}
+	}
+	switch reason {
+	case orrery.ReasonNone:
+		return "It was skipped.", decided
+	case orrery.ReasonOverlap:
+		return sentence + "execution " + api.FormatID(r.GetBlocker()) + " of the job had not ended.", decided
+	case orrery.ReasonQueueFull:
+		return sentence + "the job's queue was full.", decided
+	case orrery.ReasonUnmet:
+		if r.GetBackfill() == 0 {
+			decided = ruleOf("start_deadline", job.WaitLimit(), job.StartDeadline == 0)
+		}
+		return sentence + "it waited in vain for " + awaited(r) + ".", decided
+	case orrery.ReasonReplaced:
+		if len(r.GetWaitsFor()) > 0 {
+			return sentence + "a newer execution replaced it while it waited for " + awaited(r) + ".", rule{}
+		}
+		return sentence + "a newer execution replaced it.", decided
+	case orrery.ReasonMisfire:
+		if last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs())); job.Misfire != orrery.MisfireSkip && job.MisfireWindow > 0 && wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
+			return sentence + "its due time was missed, and was too old to catch up on.", ruleOf("misfire_window", job.MisfireWindow, false)
+		}
+		return sentence + "its due time was missed. " + describeCatchUp(job), decided
+	case orrery.ReasonPaused:
+		if r.GetPause() != "" {
+			return sentence + "it was due in the pause " + r.GetPause() + ".", decided
+		}
+		return sentence + "the job was edited while the schedule was paused.", decided
+	case orrery.ReasonDisabled:
+		return sentence + "the job was disabled at the time.", decided
+	case orrery.ReasonPiledUp:
+		if r.GetBlocker() == 0 {
+			return sentence + fmt.Sprintf("a pause holds only the latest %d chained runs of a job.", gate.MaxHeld), decided
+		}
+		return sentence + fmt.Sprintf("%d due times of the job were already waiting for resources. To let more wait, set start_deadline.", gate.MaxInLine), decided
+	case orrery.ReasonStartDeadline:
+		if held := gate.Wait(r.GetHeld()); held != "" {
+			return sentence + "it could not start in time: " + describeHold(held, r.GetHeldBy()) + ".", decided
+		}
+		return sentence + "it could not start in time.", decided
+	}
+	return sentence + api.DescribeReason(reason, "") + ".", decided
+}
+
+// describeCatchUp describes which missed due times the job catches up on.
+func describeCatchUp(job orrery.Job) string {
+	switch job.Misfire {
+	case orrery.MisfireSkip:
+		return "The job does not catch up on missed due times."
+	case orrery.MisfireAll:
+		return fmt.Sprintf("The job catches up on the latest %d missed due times only.", job.MisfirePolicy(orrery.ClusterConfig{}).Max)
+	}
+	return "The job catches up on the latest missed due time only."
+}
+
+// maxSlotsExplained limits how many slots are explained. Beyond it, only unsuccessful ones are.
+const maxSlotsExplained = 4
+
+// whySlots explains an execution that has been assigned to members.
+func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+	slots := r.GetSlots()
+	var parts []string
+	if len(slots) > maxSlotsExplained {
+		bad := slices.DeleteFunc(slices.Clone(slots), func(s *orrerypb.SlotRecord) bool {
+			return orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded
+		})
+		parts = append(parts, fmt.Sprintf("It succeeded on %d of %d members.", len(slots)-len(bad), len(slots)))
+		slots = bad[:min(len(bad), maxSlotsExplained)]
+	}
+	for _, s := range slots {
+		sentence, of := c.whySlot(r, s, job)
+		parts = append(parts, sentence)
+		if decided.text == "" {
+			decided = of
+		}
+	}
+	if len(r.GetSlots()) == 1 {
+		parts = append(parts, whyRetried(slots[0])...)
+	}
+	return strings.Join(parts, " "), decided
+}
+
+// whySlot explains the state of an execution on one member.
+func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
+	if len(s.GetAttempts()) == 0 {
+		return whyUnstarted(r, s, job)
+	}
+	last := s.GetAttempts()[len(s.GetAttempts())-1]
+	attempt := fmt.Sprintf("attempt %d of %d", s.GetN(), max(int(s.GetN()), job.Retry.Max+1)) // the job may have been deleted, or have fewer retries by now
+	cancelReason := orrery.Reason(r.GetCancelling())
+	switch orrery.State(s.GetState()) {
+	case orrery.StateRunning:
+		if store.IsOrphaned(s) {
+			return fmt.Sprintf("It may still run on the machine that had the name %s before: %s.", s.GetMember(), endOfOrphan(r, job.OnLost)),
+				ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+		}
+		if cancelReason != "" {
+			return fmt.Sprintf("It is being stopped on %s%s.", s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
+		}
+		if c.silent(s) {
+			sentence, decided = c.whySilent(s.GetMember(), job)
+		}
+		return fmt.Sprintf("It is running on %s, %s, since %s%s.", s.GetMember(), attempt, formatNanos(last.GetAssignedNs()), sentence), decided
+	case orrery.StateBackoff:
+		next := wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
+		if c.Now.After(next.Add(minDelay)) {
+			return fmt.Sprintf("%s %s; the next one has been waiting for a member since %s.", capitalize(attempt), describeFailure(last), formatTime(next)), retriesRule(job)
+		}
+		return fmt.Sprintf("%s %s; the next attempt starts at %s.", capitalize(attempt), describeFailure(last), formatTime(next)), retriesRule(job)
+	}
+	ended := fmt.Sprintf("%s %s", capitalize(attempt), describeFailure(last))
+	switch outcome := orrery.Outcome(s.GetOutcome()); {
+	case outcome == orrery.OutcomeSucceeded:
+		return fmt.Sprintf("It succeeded on %s with %s.", s.GetMember(), attempt), rule{}
+	case cancelReason != "" && orrery.Reason(last.GetReason()) == orrery.ReasonRefused: // cancelled before the member accepted it
+		return "It never started" + because(string(cancelReason), s.GetMember()) + ".", ruleForReason(cancelReason, job)
+	case cancelReason != "" && last.GetReason() != string(cancelReason) && orrery.Outcome(last.GetOutcome()) != orrery.OutcomeNone:
+		return fmt.Sprintf("%s; then %s.", ended, api.DescribeReason(cancelReason, s.GetMember())), ruleForReason(cancelReason, job)
+	case cancelReason != "" || outcome == orrery.OutcomeCancelled:
+		reason := cmp.Or(string(cancelReason), r.GetReason())
+		return fmt.Sprintf("It was stopped on %s%s.", s.GetMember(), because(reason, s.GetMember())), ruleForReason(orrery.Reason(reason), job)
+	case orrery.Reason(last.GetReason()) == orrery.ReasonParameters:
+		return "It did not start" + because(last.GetReason(), "") + ". That is never retried.", rule{}
+	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:
+		return ended + ".", ruleOf("on_lost", job.OnLost, false)
+	case int(s.GetN()) <= job.Retry.Max && job.Retry.On != orrery.RetryOnAny:
+		return ended + ".", ruleOf("retry.on", job.Retry.On, false)
+	case outcome == orrery.OutcomeLost && int(s.GetN()) > job.Retry.Max:
+		return ended + ". No retries were left.", retriesRule(job)
+	case orrery.Reason(last.GetReason()) == orrery.ReasonTimeout:
+		return ended + ".", timeoutRule(job)
+	}
+	return ended + ".", retriesRule(job)
+}
+
+// whyUnstarted explains a slot that was assigned to a member but never started.
+func whyUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
+	if orrery.State(s.GetState()) != orrery.StateClosed && len(r.GetMembers()) > 0 {
+		return "It is waiting for " + s.GetMember() + ", where it has to run.", rule{}
+	}
+	if orrery.State(s.GetState()) != orrery.StateClosed {
+		return "It is waiting for a member: " + s.GetMember() + " did not start it.", rule{}
+	}
+	reason := cmp.Or(r.GetCancelling(), r.GetReason())
+	return "It never started" + because(reason, s.GetMember()) + ".", ruleForReason(orrery.Reason(reason), job)
+}
+
+// silent reports whether an attempt runs on a member that is not alive.
+func (c Cluster) silent(s *orrerypb.SlotRecord) bool {
+	return len(c.Members) > 0 && orrery.State(s.GetState()) == orrery.StateRunning &&
+		!slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
+}
+
+// whySilent describes what will happen to an attempt on a member that is not alive.
+func (c Cluster) whySilent(member string, job orrery.Job) (sentence string, decided rule) {
+	sentence = fmt.Sprintf(", but %s does not respond", member)
+	if job.OnLost == orrery.OnLostWait {
+		return sentence + ", and the job waits for it to return", ruleOf("on_lost", job.OnLost, false)
+	}
+	return sentence + fmt.Sprintf(": the attempt will be declared lost after %s without contact", text.FormatDuration(c.Config.WithDefaults().LostAfter)), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+}
+
+// EndOfOrphan says how an execution with an orphaned attempt ends. job is nil if it was deleted.
+func EndOfOrphan(r *orrerypb.ExecutionRecord, job *orrerypb.JobView) string {
+	if job == nil {
+		return endOfOrphan(r, orrery.OnLostWait) // a cancel is right for any job
+	}
+	return endOfOrphan(r, JobThen(job, r).OnLost)
+}
+
+func endOfOrphan(r *orrerypb.ExecutionRecord, policy orrery.OnLost) string {
+	if policy != orrery.OnLostWait {
+		return "it counts as lost when that machine's lease has run out"
+	}
+	return fmt.Sprintf("make sure that machine is off, then run orrery execution cancel %d", r.GetId())
+}
+
+// whyRetried explains why a running or successful attempt is a retry.
+func whyRetried(s *orrerypb.SlotRecord) []string {
+	all := s.GetAttempts()
+	if len(all) < 2 || orrery.State(s.GetState()) != orrery.StateRunning && orrery.Outcome(s.GetOutcome()) != orrery.OutcomeSucceeded {
+		return nil
+	}
+	before, last := all[len(all)-2], all[len(all)-1]
+	because := "because"
+	if waited := wire.Time(last.GetAssignedNs()).Sub(wire.Time(before.GetEndedNs())); waited >= minDelay {
+		because = waited.Round(time.Second/10).String() + " after"
+	}
+	return []string{fmt.Sprintf("It was retried %s attempt %d %s.", because, before.GetN(), describeFailure(before))}
+}
+
+func capitalize(sentence string) string { return strings.ToUpper(sentence[:1]) + sentence[1:] }
+
+// describeFailure describes how and where an unsuccessful attempt ended.
+func describeFailure(a *orrerypb.AttemptRecord) string {
+	switch {
+	case orrery.Outcome(a.GetOutcome()) == orrery.OutcomeLost:
+		return "was lost" + because(a.GetReason(), a.GetMember())
+	case orrery.Reason(a.GetReason()) == orrery.ReasonExit:
+		return fmt.Sprintf("failed on %s with exit code %d", a.GetMember(), a.GetResult().GetExitCode())
+	case orrery.Reason(a.GetReason()) == orrery.ReasonTimeout:
+		return fmt.Sprintf("timed out on %s", a.GetMember())
+	}
+	return "failed on " + a.GetMember() + because(a.GetReason(), a.GetMember())
+}

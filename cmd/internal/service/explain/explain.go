@@ -1,0 +1,258 @@
+// Package explain answers why an execution is waiting, was skipped, ran late or failed, and what happened to a due
+// time that has no execution. It produces the sentences of orrery why and of notifications.
+//
+// execution.go explains executions, and due.go due times without one. This file explains parents that did not start
+// a job, and wait.go why runs wait, for status and lists too. The other files add sentences on their subjects.
+// The clause for each reason comes from [api.DescribeReason]. A [Cluster] reads the state only through [State].
+package explain
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// State reads the replicated state.
+type State interface {
+	// Job returns a job with its former versions. The error has code NotFound if there is no such job.
+	Job(name string) (*orrerypb.JobView, error)
+
+	// Executions returns up to limit matching executions, newest first.
+	Executions(req *orrerypb.ListExecutionsRequest, limit int) ([]*orrerypb.ExecutionRecord, error)
+
+	// Audit returns rows of the audit log.
+	Audit(req *orrerypb.ListAuditRequest) ([]*orrerypb.AuditRecord, error)
+
+	// Values returns the values of an execution's parameters.
+	Values(execution uint64) ([]*orrerypb.Value, error)
+
+	// ResourceUse returns who holds and who waits for resources.
+	ResourceUse(req *orrerypb.ResourceUseRequest) ([]*orrerypb.ResourceUse, error)
+}
+
+// Cluster is the current view of a cluster, from which explanations are derived.
+type Cluster struct {
+	State   State // nil: only the record is known
+	Now     time.Time
+	Config  orrery.ClusterConfig // with the calendars
+	Pauses  orrery.Pauses        // all, including those that have ended
+	Paused  bool                 // the schedule is paused
+	Members []orrery.Candidate   // alive members; none: unknown
+
+	Capacities map[string]int64 // of the cluster's resources
+
+	// Scope returns the definition of a scope, or nil. It may be nil itself.
+	Scope func(name string) *orrery.Scope
+}
+
+// Execution explains an execution.
+func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
+	view, err := c.State.Job(r.GetJobName())
+	deleted := orrery.CodeOf(err) == orrery.NotFound
+	if err != nil && !deleted {
+		return api.Why{}, err
+	}
+	job := JobThen(view, r)
+	why := c.describe(r, job)
+	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) + c.aboutAwaited(r, job) + c.aboutEarly(r, view.GetState()) + aboutOrigin(r) + c.aboutValues(r)
+	if deleted {
+		why.Rule, why.RuleIsDefault, why.Place = "", false, ""
+	}
+	if orrery.Reason(r.GetCancelling()) == orrery.ReasonUser {
+		why.Text += c.cancelledBy(r)
+	}
+	if orrery.Reason(r.GetReason()) == orrery.ReasonMisfire || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
+		why.Text += c.pausedAt(wire.Time(r.GetDueNs()))
+	}
+	if orrery.Reason(r.GetReason()) == orrery.ReasonPaused || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
+		why.Text += aboutPause(c.Pauses, job, wire.Time(r.GetDueNs()))
+	}
+	why.Output = LastLines(r)
+	return why, nil
+}
+
+// Due explains what happened, or will happen, to a job at a due time. at is a time such as 02:30, 2027-01-31 02:30 or
+// 2027-01-31T02:30:00Z; "" is the latest due time. The error has code Invalid if it cannot be parsed.
+func (c Cluster) Due(job, at string) (api.Why, error) {
+	view, err := c.State.Job(job)
+	if err != nil {
+		return api.Why{}, err
+	}
+	why, err := c.due(job, view, at)
+	if err != nil || at != "" {
+		return why, err
+	}
+	why.Text += c.aboutEarlyRuns(view.GetState(), why.Due)
+	if state := view.GetState(); state.GetBookings() > 0 {
+		why.Text += fmt.Sprintf(" Bookings that wait: %d, the first for %s.", state.GetBookings(), formatNanos(state.GetBookedNs()))
+		why.Text += c.aboutHeldBookings(view)
+	}
+	child, unmet := wire.ToJob(view.GetRecord().GetJob()), ""
+	for _, need := range child.Needs {
+		latest, err := c.State.Executions(&orrerypb.ListExecutionsRequest{Job: need.Job, Real: true}, 1)
+		if orrery.CodeOf(err) == orrery.NotFound { // it is of another scope
+			continue
+		} else if err != nil {
+			return api.Why{}, err
+		}
+		sentence := whyUnmet(need, latest)
+		if sentence == "" && child.Join == orrery.JoinAny {
+			return why, nil
+		}
+		unmet += sentence
+	}
+	why.Text += unmet
+	return why, nil
+}
+
+// whyUnmet returns a sentence, with a leading space, on why a parent's latest execution, if there is one, does not
+// start its child. It returns "" if the need is met.
+func whyUnmet(need orrery.Need, latest []*orrerypb.ExecutionRecord) string {
+	if len(latest) == 0 {
+		return fmt.Sprintf(" Its parent %s has not run.", need.Job)
+	}
+	x := latest[0]
+	switch outcome := orrery.Outcome(x.GetOutcome()); {
+	case x.GetClosedNs() == 0:
+		return fmt.Sprintf(" Execution %d of its parent %s has not ended yet.", x.GetId(), need.Job)
+	case !need.On.Matches(outcome):
+		return fmt.Sprintf(" Execution %d of its parent %s ended as %v at %s, but the job runs only on its %v.",
+			x.GetId(), need.Job, outcome, formatNanos(x.GetClosedNs()), strings.Replace(need.On.String(), "lost", "loss", 1))
+	}
+	return ""
+}
+
+func (c Cluster) due(job string, view *orrerypb.JobView, at string) (why api.Why, err error) {
+	h := history{
+		Now: c.Now, Config: c.Config, Paused: c.Paused, Pauses: c.Pauses,
+		State: view.GetState(), Versions: append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...),
+	}
+	due := dueTime{at: h.latest()}
+	if due.at.IsZero() {
+		_, due.at = store.EarlyRuns(h.State, c.Now)
+	}
+	if at != "" {
+		if due, err = h.parseDue(at); err != nil {
+			return api.Why{}, err
+		}
+	} else if due.at.IsZero() {
+		return c.latestExecution(job, h)
+	}
+	all, err := c.State.Executions(&orrerypb.ListExecutionsRequest{Job: job}, math.MaxInt)
+	if err != nil {
+		return api.Why{}, err
+	}
+	why = h.explain(due)
+	if record := h.find(due.at, all); record != nil {
+		if why, err = c.Execution(record); err != nil {
+			return api.Why{}, err
+		}
+		why = due.annotate(why)
+	}
+	if at == "" {
+		why = h.noteIfLast(why)
+		if e, excluded := exclusion(h.schedule(0), c.Now); excluded {
+			why.Text += " It is not due today: " + e.String() + "."
+		}
+	}
+	return why, nil
+}
+
+// latestExecution explains a job that has never been due: its latest manual or chained execution or, if there is
+// none, why it has not been due.
+func (c Cluster) latestExecution(job string, h history) (api.Why, error) {
+	latest, err := c.State.Executions(&orrerypb.ListExecutionsRequest{Job: job, Real: true}, 1)
+	if err != nil || len(latest) == 0 {
+		return h.neverDue(), err
+	}
+	why, err := c.Execution(latest[0])
+	if h.hasDueTimes() {
+		why.Text += " " + h.neverDue().Text
+	}
+	return why, err
+}
+
+// maxAuditRows limits how many rows of the audit log are searched for an action.
+const maxAuditRows = 1000
+
+// findAction returns the first matching row of the audit log, or nil.
+func (c Cluster) findAction(req *orrerypb.ListAuditRequest, matches func(*orrerypb.AuditRecord) bool) *orrerypb.AuditRecord {
+	req.Limit = maxAuditRows
+	rows, _ := c.State.Audit(req) // an older release has no audit log, and the explanation is correct without it
+	if i := slices.IndexFunc(rows, matches); i >= 0 {
+		return rows[i]
+	}
+	return nil
+}
+
+// pausedAt returns a sentence, with a leading space, on the pause that covered a due time, or "" if none is known.
+func (c Cluster) pausedAt(due time.Time) string {
+	pauses := func(row *orrerypb.AuditRecord) bool {
+		return row.GetAction() == store.ActionPauseSchedule || row.GetAction() == store.ActionResumeSchedule
+	}
+	paused := c.findAction(&orrerypb.ListAuditRequest{ToNs: wire.Nanos(due)}, pauses)
+	if paused.GetAction() != store.ActionPauseSchedule {
+		return ""
+	}
+	text := " The schedule was paused at that time: from " + formatTime(wire.Time(paused.GetAtNs()))
+	if resumed := c.findAction(&orrerypb.ListAuditRequest{FromNs: wire.Nanos(due), Ascending: true}, pauses); resumed.GetAction() == store.ActionResumeSchedule {
+		text += " until " + formatTime(wire.Time(resumed.GetAtNs()))
+	}
+	return text + "."
+}
+
+// cancelledBy returns a sentence, with a leading space, on who cancelled an execution, or "" if that is unknown.
+func (c Cluster) cancelledBy(x *orrerypb.ExecutionRecord) string {
+	row := c.findAction(&orrerypb.ListAuditRequest{Job: x.GetJobName(), FromNs: x.GetCreatedNs()}, func(row *orrerypb.AuditRecord) bool {
+		return row.GetAction() == store.ActionCancelExecution && row.GetExecution() == x.GetId()
+	})
+	who := row.GetAuthor().GetWho()
+	if who == "" || who == api.Anonymous {
+		return ""
+	}
+	return " It was cancelled by " + who + " at " + formatTime(wire.Time(row.GetAtNs())) + "."
+}
+
+// maxOutputLines is the number of output lines shown to explain a failure.
+const maxOutputLines = 5
+
+// LastLines returns the end of the output of the first unsuccessful slot, or "" if there is none. It uses the output
+// kept in the state, which any caller with the role read may see.
+func LastLines(x *orrerypb.ExecutionRecord) string {
+	for _, part := range x.GetSlots() {
+		if len(part.GetAttempts()) == 0 {
+			continue // it never started
+		}
+		last := part.GetAttempts()[len(part.GetAttempts())-1]
+		if !slices.Contains([]orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost}, orrery.Outcome(last.GetOutcome())) {
+			continue
+		}
+		text := strings.TrimSpace(strings.ToValidUTF8(string(spool.Written(last.GetResult().GetOutput())), "?"))
+		if text == "" || orrery.Reason(last.GetReason()) == orrery.ReasonExit && text == fmt.Sprintf("exit status %d", last.GetResult().GetExitCode()) {
+			continue // the explanation already has the exit code
+		}
+		lines := strings.Split(text, "\n")
+		return strings.Join(lines[max(0, len(lines)-maxOutputLines):], "\n")
+	}
+	return ""
+}
+
+// maxNamed is how many of a list a sentence names.
+const maxNamed = 3
+
+// firstOf names the first of a list that has n elements in all.
+func firstOf(names []string, n int) string {
+	if n <= maxNamed {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), n-maxNamed)
+}

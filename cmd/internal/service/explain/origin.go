@@ -1,0 +1,68 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// aboutOrigin returns sentences, with a leading space, on the booking or repair behind an execution, and on its own repair.
+func aboutOrigin(r *orrerypb.ExecutionRecord) (text string) {
+	by, member := "", cmp.Or(r.GetPrefers(), strings.Join(r.GetMembers(), ", "))
+	if who := r.GetAuthor().GetWho(); who != "" && who != api.Anonymous {
+		by = " by " + who
+	}
+	switch {
+	case r.GetRepairs() != 0:
+		text = fmt.Sprintf(" It is a repair of execution %d%s.", r.GetRepairs(), by)
+	case r.GetSource() != "" && member != "":
+		text = fmt.Sprintf(" It was started by %s on %s.", r.GetSource(), member)
+	case r.GetSource() != "":
+		text = fmt.Sprintf(" It was started by %s, with the key %s.", r.GetSource(), r.GetBooking())
+	case r.GetBooking() != "":
+		text = fmt.Sprintf(" It was booked%s, with the key %s.", by, r.GetBooking())
+	}
+	if r.GetRepairedBy() != 0 {
+		text += fmt.Sprintf(" Execution %d is its repair.", r.GetRepairedBy())
+	}
+	return text
+}
+
+// aboutValues returns sentences, with a leading space, on the parameters of an execution and where they came from.
+func (c Cluster) aboutValues(r *orrerypb.ExecutionRecord) (text string) {
+	var values []string
+	stored, _ := c.State.Values(r.GetId()) // the explanation is correct without them
+	for _, v := range stored {
+		values = append(values, orrery.Value{
+			Name: v.GetName(), Text: v.GetValue(), Secret: v.GetSecret(),
+			Source: orrery.ValueSource(v.GetSource()), Job: v.GetJob(), Execution: orrery.ExecutionID(v.GetExecution()),
+		}.String())
+	}
+	if values != nil {
+		text = " It has " + strings.Join(values, ", ") + "."
+	}
+	for _, p := range r.GetParents() {
+		if left := p.GetLeftOut(); len(left) > 0 {
+			text += fmt.Sprintf(" The results of %s lack %s: they would exceed %d bytes.", p.GetJob(), firstOf(left, len(left)), orrery.MaxValueBytes)
+		}
+	}
+	return text
+}
+
+// aboutHeldBookings says, with a leading space, why the first booking of a job waits past its time, or returns "".
+func (c Cluster) aboutHeldBookings(v *orrerypb.JobView) string {
+	switch {
+	case wire.Time(v.GetState().GetBookedNs()).After(c.Now):
+		return ""
+	case v.GetState().GetDisabled():
+		return " They wait until the job is enabled."
+	case c.Paused:
+		return " They wait until the schedule is resumed."
+	}
+	return cmp.Or(aboutPause(c.Pauses, wire.ToJob(v.GetRecord().GetJob()), c.Now), " They start as earlier runs of the job make room.")
+}

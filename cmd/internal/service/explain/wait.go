@@ -1,0 +1,131 @@
+package explain
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Wait is why no member runs an execution that is ready to start. Without a shortfall and resources, all matching
+// members are full.
+type Wait struct {
+	Kind      gate.Wait // ForResources, ForScope or ForMember
+	Shortfall string    // why none of the members can run the job, regardless of their load; "": one can
+	Resources []string  // of the cluster, for which the job is in line
+}
+
+// InLine reports whether only resources of the cluster hold the execution back. That is what they are for.
+func (w Wait) InLine() bool { return w.Shortfall == "" && len(w.Resources) > 0 }
+
+// String returns a clause.
+func (w Wait) String() string {
+	if w.InLine() {
+		return "it is in line for " + strings.Join(w.Resources, ", ")
+	}
+	return cmp.Or(w.Shortfall, "all matching members are full")
+}
+
+// WaitOf returns why an execution of a job would wait now.
+func (c Cluster) WaitOf(job orrery.Job) Wait {
+	w := Wait{
+		Kind:      gate.ForMember,
+		Shortfall: c.shortfall(job),
+		Resources: slices.DeleteFunc(slices.Sorted(maps.Keys(job.Uses)), func(name string) bool { _, shared := c.Capacities[name]; return !shared }),
+	}
+	unconfined := c
+	switch unconfined.Scope = nil; {
+	case w.InLine():
+		w.Kind = gate.ForResources
+	case w.Shortfall != "" && unconfined.shortfall(job) == "":
+		w.Kind = gate.ForScope
+	}
+	return w
+}
+
+func (c Cluster) shortfall(job orrery.Job) string {
+	p, pause := c.placement(job), ""
+	for _, m := range c.Members {
+		if p.Against(m) != "" {
+			continue
+		}
+		w, paused := c.Pauses.OfMember(m.Tags).At(c.Now)
+		if !paused {
+			return ""
+		}
+		pause = "every matching member is paused (" + w.Pause + ")"
+	}
+	return cmp.Or(pause, p.Shortfall(c.Members))
+}
+
+// placement returns what a job and its scope ask of a member. Only the leader knows what members have, so without its
+// reports it asks for no resources.
+func (c Cluster) placement(job orrery.Job) orrery.Placement {
+	p, reported := job.Placement(c.Config), slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Has != nil })
+	p.Uses = maps.Clone(p.Uses)
+	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool { _, shared := c.Capacities[name]; return shared || !reported })
+	if c.Scope != nil {
+		p.Confinement = c.Scope(job.Scope()).Confine(&job)
+	}
+	return p
+}
+
+// maxWaits limits how many jobs are read to explain waiting executions.
+const maxWaits = 100
+
+// Waits returns the wait of each of the jobs, by name. It omits those that cannot be read, and all after the first hundred.
+func Waits(c *gateway.Client, jobs []string) map[string]Wait {
+	if len(jobs) == 0 {
+		return nil
+	}
+	k, err := c.Catalog()
+	if err != nil {
+		return nil // reasons are optional
+	}
+	cluster, all, read := Of(c, k, c.Candidates()), map[string]Wait{}, map[string]bool{}
+	for _, name := range jobs {
+		if read[name] || len(read) == maxWaits {
+			continue
+		}
+		read[name] = true
+		if view, err := c.PeekJob(name); err == nil {
+			all[name] = cluster.WaitOf(gateway.DefinitionOf(view))
+		}
+	}
+	return all
+}
+
+// WaitsForMember reports whether an execution is ready to start, and only lacks a member or resources.
+func WaitsForMember(r *orrerypb.ExecutionRecord) bool {
+	return r.GetReady() && gate.WaitOf(r) == gate.ForMember
+}
+
+// AddWaits adds reasons to those executions in a list that wait for a member. records are the source of the list.
+func AddWaits(c *gateway.Client, records []*orrerypb.ExecutionRecord, list []api.Execution) {
+	ready := map[int64]bool{}
+	for _, r := range records {
+		if WaitsForMember(r) {
+			ready[int64(r.GetId())] = true
+		}
+	}
+	var jobs []string
+	for _, x := range list {
+		if ready[x.Group] {
+			jobs = append(jobs, x.JobName)
+		}
+	}
+	waits := Waits(c, jobs)
+	for i := range list {
+		x := &list[i]
+		if w, known := waits[x.JobName]; known && ready[x.Group] {
+			x.Wait, x.WaitsFor = string(w.Kind), w.String()
+			x.Reason = cmp.Or(x.Reason, "waits") + ": " + x.WaitsFor
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package explain
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// racks is a member that knows two members and one job.
+type racks struct{ job orrery.Job }
+
+func (racks) Self() gateway.Self         { return gateway.Self{} }
+func (racks) Leader() string             { return "db1" }
+func (racks) Standing() gateway.Standing { return gateway.Standing{Leader: "db1", CaughtUp: true} }
+
+func (racks) Members() []api.Member {
+	return []api.Member{
+		{Name: "db1", Status: api.MemberAlive, Tags: map[string]string{"rack": "07"}, Executors: []string{"shell"}},
+		{Name: "db2", Status: api.MemberFailed, Tags: map[string]string{"rack": "8"}, Executors: []string{"shell"}},
+	}
+}
+
+func (r racks) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
+	return &orrerypb.Response{Jobs: []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Job: wire.FromJob(r.job)}}}}, nil
+}
+
+func TestAnExecutionThatWaitsSaysWhy(t *testing.T) {
+	for want, job := range map[string]orrery.Job{
+		"waits: no member has rack=7; db1 has rack=07":             {Executor: "shell", Tags: map[string]string{"rack": "7"}},
+		"waits: all matching members are full":                     {Executor: "shell", Tags: map[string]string{"rack": "07"}},
+		"waits: no matching member offers the executor kafka: db1": {Executor: "kafka"},
+	} {
+		records := []*orrerypb.ExecutionRecord{{Id: 1, JobName: "backup", Ready: true}, {Id: 2, JobName: "backup"}}
+		list := slices.Concat(api.FromExecution(records[0]), api.FromExecution(records[1]))
+		AddWaits(gateway.New(racks{job}, gateway.Options{}).AsMember(t.Context()), records, list)
+		if list[0].Reason != want || list[1].Reason != "" {
+			t.Errorf("%q and %q, want only %q", list[0].Reason, list[1].Reason, want)
+		}
+	}
+}
+
+// Waiting for a resource is in order, unless no member could run the job anyway.
+func TestOnlyAJobThatFitsIsInLine(t *testing.T) {
+	cluster := Cluster{Members: gateway.CandidatesOf(racks{}.Members()), Capacities: map[string]int64{"db": 1}}
+	for executor, want := range map[string]bool{"shell": true, "kafka": false} {
+		if wait := cluster.WaitOf(orrery.Job{Executor: executor, Uses: map[string]int64{"db": 1}}); wait.InLine() != want {
+			t.Errorf("with the executor %s: %v", executor, wait)
+		}
+	}
+}
+
+// A resource of the cluster is nothing that a member could lack, for why as for status.
+func TestWhyAndStatusAgreeOnASharedResource(t *testing.T) {
+	cluster := Cluster{Members: []orrery.Candidate{{Member: "db1", Has: map[string]int64{"cpu": 2}}}, Capacities: map[string]int64{"db": 1}}
+	job := orrery.Job{Executor: "shell", Uses: map[string]int64{"db": 1}}
+	why := cluster.describe(&orrerypb.ExecutionRecord{State: uint32(orrery.StateQueued), Ready: true}, job)
+	if wait := cluster.WaitOf(job); wait.Shortfall != "" || why.Text != "It is waiting for a member: all matching members are full." {
+		t.Errorf("status finds the shortfall %q, and why says %q", wait.Shortfall, why.Text)
+	}
+}

@@ -1,0 +1,186 @@
+package gateway
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Catalog is the settings of the cluster with its named definitions, as one reader sees them. Requests share its
+// parts, which must not be modified.
+type Catalog struct {
+	Settings // its Config has the reader's calendars
+
+	WholeConfig orrery.ClusterConfig // with the calendars of all scopes
+	Pauses      orrery.Pauses        // by name, including those that have ended
+	Capacities  map[string]int64     // of the resources
+	Unreadable  map[string]string    // why a pause has no effect, by its name
+
+	records map[namedKey]*orrerypb.NamedRecord
+	rights  orrery.Rights // of the reader
+}
+
+type namedKey struct{ kind, name string }
+
+// Catalog returns the current catalog.
+func (c *Client) Catalog() (Catalog, error) { return c.catalogOf(c.Settings()) }
+
+// LatestCatalog returns the leader's catalog, to compare a write with.
+func (c *Client) LatestCatalog() (Catalog, error) { return c.catalogOf(c.LatestSettings()) }
+
+// RecentCatalog returns a catalog that may be a second old, but reflects the changes made through this member.
+func (c *Client) RecentCatalog() (Catalog, error) { return c.catalogOf(c.recentSettings()) }
+
+func (c *Client) catalogOf(s Settings, err error) (Catalog, error) {
+	k := Catalog{Settings: s}
+	if err == nil && s.Revision != 0 {
+		k, err = c.AsMember().addDefinitions(k)
+	}
+	return k.shownTo(c.reader), err
+}
+
+// addDefinitions adds all definitions to a catalog. It reads them only if they have changed since the last call.
+func (c *Client) addDefinitions(k Catalog) (Catalog, error) {
+	last := c.gateway.lastCatalog.Load()
+	if last != nil && last.Revision == k.Revision && last.Config.Zone == k.Config.Zone {
+		known := *last
+		k.Config.Calendars = known.Config.Calendars
+		known.Settings = k.Settings
+		return known, nil
+	}
+	views, err := c.namedViews(&orrerypb.ListNamedRequest{})
+	if err != nil {
+		return k, err
+	}
+	k.records, k.Capacities = map[namedKey]*orrerypb.NamedRecord{}, map[string]int64{}
+	for _, v := range views {
+		n := v.GetRecord().GetNamed()
+		if k.records[namedKey{n.GetKind(), n.GetName()}] = v.GetRecord(); n.GetKind() == api.KindResource {
+			k.Capacities[n.GetName()] = n.GetCapacity()
+		}
+	}
+	parsed := store.NewCatalog(&orrerypb.Catalog{Records: slices.Collect(maps.Values(k.records)), Config: k.stored})
+	k.Config.Calendars, k.Pauses, k.Unreadable = parsed.Calendars(), parsed.Pauses(), parsed.Unreadable()
+	if last != nil && last.Config.Calendars.Equal(k.Config.Calendars) {
+		k.Config.Calendars = last.Config.Calendars // keeps the cached schedules valid
+	}
+	c.gateway.lastCatalog.Store(&k)
+	return k, nil
+}
+
+// shownTo returns the catalog without the definitions that a reader may not see. Pauses without a scope stay in
+// force, since they may hold the reader's jobs.
+func (k Catalog) shownTo(r reader) Catalog {
+	if k.rights, k.WholeConfig = r.rights, k.Config; r.rights.May(orrery.RoleRead, orrery.AllScopes) {
+		return k
+	}
+	k.records, k.Unreadable = maps.Clone(k.records), maps.Clone(k.Unreadable)
+	var calendars []string
+	for key, record := range k.records {
+		if store.Shows(r.rights, record.GetNamed()) {
+			continue
+		}
+		switch delete(k.records, key); key.kind {
+		case api.KindCalendar:
+			calendars = append(calendars, key.name)
+		case api.KindPause:
+			delete(k.Unreadable, key.name)
+		}
+	}
+	if calendars != nil {
+		k.Config.Calendars = k.Config.Calendars.Without(calendars...)
+	}
+	k.Pauses = slices.DeleteFunc(slices.Clone(k.Pauses), func(p *orrery.PausePlan) bool { return p.Scope != "" && !k.showsPause(p) })
+	return k
+}
+
+// With returns the catalog as it will be with another configuration, and with more resources and scopes.
+func (k Catalog) With(cfg orrery.ClusterConfig, capacities map[string]int64, scopes []*orrerypb.Named) Catalog {
+	stored := k
+	k.Config, k.Capacities, k.records = cfg, map[string]int64{}, map[namedKey]*orrerypb.NamedRecord{}
+	maps.Copy(k.Capacities, stored.Capacities)
+	maps.Copy(k.Capacities, capacities)
+	maps.Copy(k.records, stored.records)
+	for _, scope := range scopes {
+		k.records[namedKey{api.KindScope, scope.GetName()}] = &orrerypb.NamedRecord{Named: scope}
+	}
+	return k
+}
+
+// Record returns a definition, or nil if there is none that the reader may see.
+func (k Catalog) Record(kind, name string) *orrerypb.NamedRecord {
+	return k.records[namedKey{kind, name}]
+}
+
+// Resources returns the names of the resources, sorted.
+func (k Catalog) Resources() []string { return slices.Sorted(maps.Keys(k.Capacities)) }
+
+// Today returns the date in the cluster's time zone.
+func (k Catalog) Today() orrery.Date { return orrery.Job{}.DateAt(k.Config, time.Now()) }
+
+// Schedule returns a stored job and its schedule.
+func (k Catalog) Schedule(v *orrerypb.JobView) (orrery.Job, *orrery.Schedule, error) {
+	job := wire.ToJob(v.GetRecord().GetJob())
+	s, err := orrery.ParseSchedule(job.ScheduleSpec(k.Config, wire.Time(v.GetRecord().GetCreatedNs())))
+	return job, s, err
+}
+
+// Pause returns a pause by name, or nil.
+func (k Catalog) Pause(name string) *orrery.PausePlan {
+	if i := slices.IndexFunc(k.Pauses, func(p *orrery.PausePlan) bool { return p.Name == name && k.showsPause(p) }); i >= 0 {
+		return k.Pauses[i]
+	}
+	return nil
+}
+
+func (k Catalog) showsPause(p *orrery.PausePlan) bool {
+	return k.records[namedKey{api.KindPause, p.Name}] != nil
+}
+
+// ShownPauses returns the pauses that the reader may see.
+func (k Catalog) ShownPauses() orrery.Pauses {
+	return slices.DeleteFunc(slices.Clone(k.Pauses), func(p *orrery.PausePlan) bool { return !k.showsPause(p) })
+}
+
+// PausedBy returns the pause that holds a job now or at its next due time, or "".
+func (k Catalog) PausedBy(j api.Job, now time.Time) string {
+	pauses := k.Pauses.OfJob(j.Name, j.InScope())
+	w, paused := pauses.At(now)
+	if !paused && j.Next.After(now) {
+		w, _ = pauses.At(j.Next)
+	}
+	return w.Pause
+}
+
+// Scope returns the definition that confines the jobs of a scope, or nil.
+func (k Catalog) Scope(name string) *orrery.Scope {
+	if record := k.records[namedKey{api.KindScope, name}]; record != nil && name != orrery.AllScopes {
+		return new(wire.ToScope(record.GetNamed()))
+	}
+	return nil
+}
+
+// ScopeNames returns the names of the defined scopes, sorted, without [orrery.AllScopes].
+func (k Catalog) ScopeNames() (names []string) {
+	for key := range k.records {
+		if key.kind == api.KindScope && key.name != orrery.AllScopes {
+			names = append(names, key.name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// CheckJob is what the state checks of a job in its scope, except for its secrets.
+func (k Catalog) CheckJob(job orrery.Job) error {
+	if scope := k.Scope(job.Scope()); scope != nil {
+		return scope.CheckJob(job)
+	}
+	return nil
+}

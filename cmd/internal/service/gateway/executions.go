@@ -1,0 +1,159 @@
+package gateway
+
+import (
+	"strconv"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+func executionRequest(id uint64) *orrerypb.Request {
+	return &orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id}}}
+}
+
+// Execution reads the execution that a response is about. The error is NotFound if it has left the history, or the
+// caller may not see it.
+func (c *Client) Execution(id orrery.ExecutionID) (*orrerypb.ExecutionRecord, error) {
+	defer c.ReportIndex()
+	return c.PeekExecution(uint64(id))
+}
+
+// PeekExecution is Execution without a report to the listener, for one that is only consulted.
+func (c *Client) PeekExecution(id uint64) (*orrerypb.ExecutionRecord, error) {
+	response, err := c.read(executionRequest(id))
+	if err != nil {
+		return nil, err
+	}
+	return response.GetExecutions()[0], nil
+}
+
+// Values returns the values of an execution's parameters.
+func (c *Client) Values(execution uint64) ([]*orrerypb.Value, error) {
+	response, err := c.read(executionRequest(execution))
+	return response.GetValues(), err
+}
+
+func executionsRequest(r *orrerypb.ListExecutionsRequest) *orrerypb.Request {
+	return &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: r}}
+}
+
+// Executions returns a range of a list of executions, and its length.
+func (c *Client) Executions(r *orrerypb.ListExecutionsRequest, p Range) ([]*orrerypb.ExecutionRecord, int, error) {
+	return collect(p, r.Sort == "" || r.Sort == "id", (*orrerypb.ExecutionRecord).GetId, func(start, limit uint64) ([]*orrerypb.ExecutionRecord, uint64, error) {
+		page := proto.CloneOf(r) // the Gateway actor retains requests
+		page.Start, page.Limit = start, limit
+		response, err := c.read(executionsRequest(page))
+		c.reflects(response.GetIndex())
+		return response.GetExecutions(), response.GetTotal(), err
+	})
+}
+
+// FirstExecutions returns the start of a list, up to r.Limit executions, and its length.
+func (c *Client) FirstExecutions(r *orrerypb.ListExecutionsRequest) ([]*orrerypb.ExecutionRecord, int, error) {
+	response, err := c.read(executionsRequest(r))
+	return response.GetExecutions(), int(response.GetTotal()), err
+}
+
+// ScanPerRequest is how many executions one request should search, a few milliseconds of work.
+const ScanPerRequest = 5_000
+
+// SearchExecutions searches the [ScanPerRequest] executions before r.Before for at most r.Limit that match, newest
+// first. It lowers r.Limit if they do not fit in a message. more is r.Before for the next search; 0: there is none.
+func (c *Client) SearchExecutions(r *orrerypb.ListExecutionsRequest) (found []*orrerypb.ExecutionRecord, more uint64, err error) {
+	for r.Looks = ScanPerRequest; ; r.Limit /= 2 {
+		response, err := c.read(executionsRequest(r))
+		if err == nil {
+			err = checkFiltersApplied(r, response)
+		}
+		switch {
+		case err == nil:
+			c.reflects(response.GetIndex())
+			return response.GetExecutions(), response.GetMore(), nil
+		case !exceedsMessageSize(err) || r.Limit <= 1:
+			return nil, 0, err
+		}
+	}
+}
+
+func countRequest(now time.Time) *orrerypb.Request {
+	return &orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: wire.Nanos(now)}}}
+}
+
+// Count counts jobs and executions by their state.
+func (c *Client) Count(now time.Time) (*orrerypb.Count, error) {
+	response, err := c.readUpgraded(countRequest(now))
+	return response.GetCount(), err
+}
+
+// CountIfKnown is Count, but nil from a server of an older release.
+func (c *Client) CountIfKnown(now time.Time) (*orrerypb.Count, error) {
+	response, err := c.readIfKnown(countRequest(now))
+	return response.GetCount(), err
+}
+
+// DayCounts returns the outcomes of executions, for each day that has some.
+func (c *Client) DayCounts() ([]*orrerypb.DayCount, error) {
+	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Stats{Stats: &orrerypb.StatsRequest{}}})
+	if err == nil {
+		c.reflects(response.GetIndex())
+	}
+	return response.GetDays(), err
+}
+
+// Run starts an execution of a job.
+func (c *Client) Run(r *orrerypb.RunRequest) (Written, error) {
+	body := &orrerypb.Request{Body: &orrerypb.Request_RunForDate{RunForDate: r}}
+	if r.Date == 0 && r.Values == nil { // older releases know this request, and would ignore these fields in it
+		body.Body = &orrerypb.Request_Run{Run: r}
+	}
+	return c.write(change{action: store.ActionRunJob, target: r.GetName(), body: body})
+}
+
+// Cancel cancels an execution on all its members.
+func (c *Client) Cancel(execution uint64) error {
+	_, err := c.write(change{
+		action: store.ActionCancelExecution, target: strconv.FormatUint(execution, 10),
+		body: &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: execution}}},
+	})
+	return err
+}
+
+// Release lets an execution pass the jobs that it waits for, pauses and disabled.
+func (c *Client) Release(execution uint64) error {
+	_, err := c.write(change{
+		action: store.ActionReleaseExecution, target: api.FormatID(execution), fits: hasExecution,
+		body: &orrerypb.Request{Body: &orrerypb.Request_Release{Release: &orrerypb.Release{Execution: execution}}},
+	})
+	if isUnknownKind(err) {
+		return ErrOlderRelease
+	}
+	return err
+}
+
+// Repair runs again what did not succeed in an execution, or marks it as done. The answer has the first new execution.
+func (c *Client) Repair(r *orrerypb.Repair) (Written, error) {
+	return c.write(change{
+		action: store.ActionRetryExecution, target: api.FormatID(r.GetExecution()), fits: hasExecution,
+		body: &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: r}},
+	})
+}
+
+// RerunEarly repeats the runs of a job that came early. The answer's execution is their backfill, if there is one.
+func (c *Client) RerunEarly(job string) (Written, error) {
+	return c.write(change{
+		action: store.ActionRerunEarly, target: job,
+		body: &orrerypb.Request{Body: &orrerypb.Request_RerunEarly{RerunEarly: &orrerypb.JobRequest{Name: job}}},
+	})
+}
+
+// Ping reports on a run of a job elsewhere. It has no idempotency key, and is not logged: the job's history has it.
+func (c *Client) Ping(p *orrerypb.PingRequest) error {
+	_, err := c.commit(&orrerypb.Request{Author: c.Author(), Body: &orrerypb.Request_Ping{Ping: p}})
+	return err
+}

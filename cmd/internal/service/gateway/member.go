@@ -1,0 +1,106 @@
+package gateway
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Member is the member whose API is served.
+type Member interface {
+	Self() Self
+
+	// Ask sends a request to the Gateway actor, and calls [Sent] once it is queued behind earlier ones. The only error
+	// is that of the context.
+	Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error)
+
+	// Members returns all members, sorted by name.
+	Members() []api.Member
+
+	// Leader returns the name of the leader, or "" if this member knows none.
+	Leader() string
+
+	// Standing returns this member's current view of the cluster.
+	Standing() Standing
+}
+
+// Self describes a member.
+type Self struct {
+	Name    string
+	Version string
+	Server  bool
+	Serf    map[string]string // serf's statistics
+	Tags    map[string]string
+}
+
+// Standing is a member's view of its cluster.
+type Standing struct {
+	Leader string    // the last known leader; "": none
+	Since  time.Time // when the member learned of Leader; without a leader, when it lost the last one or started
+
+	// CaughtUp reports that the state has reached everything committed before this agent started. Until
+	// then its answers may be outdated. It is false while the state has diverged, and always true on members
+	// without a state, which ask others.
+	CaughtUp bool
+
+	// Comparison is what a server has found by comparing its state. nil: nothing needs attention.
+	Comparison *api.Comparison
+
+	// Waits describes in one sentence what the member is waiting for while it knows no leader: the servers
+	// that are present, missing and unreachable. "": it knows a leader.
+	Waits string
+
+	// Bugs describes the commands that triggered a bug on this server. "": none did.
+	Bugs string
+
+	// Unwritable says why the member cannot write to its disk, and ends with [OutOfMajorityPhrase] if its log is
+	// affected. "": it can.
+	Unwritable string
+
+	// TooOld lists, on the leader, the servers whose release is too old for the state.
+	TooOld []string
+
+	// Certificate describes a certificate of the member that has expired or soon will, and what to do. "": none.
+	Certificate string
+
+	// ClockAhead is how far the member's clock is ahead of the cluster's time; negative if it is behind.
+	ClockAhead time.Duration
+
+	// Reports has, on the leader, what each member last reported about its resources and triggers.
+	Reports map[string]actors.MemberReported
+}
+
+// OutOfMajorityPhrase marks the health reason of a server that does not count towards the quorum. Other members look for
+// it, so it must not change.
+const OutOfMajorityPhrase = "; it does not count for the majority"
+
+// Members returns all members, on the leader with their resources and users.
+func (c *Client) Members() []api.Member {
+	members, reports := slices.Clone(c.gateway.member.Members()), c.gateway.member.Standing().Reports
+	for i, m := range members {
+		r := reports[m.Name]
+		members[i].Resources, members[i].RunAs, members[i].Outdated = r.Resources, r.RunAs, r.NoParams
+	}
+	return members
+}
+
+// Candidates returns all alive members, regardless of their load.
+func (c *Client) Candidates() []orrery.Candidate { return CandidatesOf(c.Members()) }
+
+// CandidatesOf returns the alive ones of some members.
+func CandidatesOf(members []api.Member) (all []orrery.Candidate) {
+	for _, m := range members {
+		if m.Status == api.MemberAlive {
+			all = append(all, orrery.Candidate{
+				Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: m.Resources,
+				NoParams: m.Outdated, RunAs: m.RunAs, UsersUnknown: m.Resources == nil && m.RunAs == "",
+			})
+		}
+	}
+	return all
+}

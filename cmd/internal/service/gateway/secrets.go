@@ -1,0 +1,89 @@
+package gateway
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Values of secrets are never returned. They are encrypted here, before they are sent to the cluster, and errors never
+// contain them.
+
+func secretsRequest(names []string, sealed bool) *orrerypb.Request {
+	return &orrerypb.Request{Body: &orrerypb.Request_ListSecrets{ListSecrets: &orrerypb.ListSecretsRequest{Names: names, Sealed: sealed}}}
+}
+
+// Secrets describes those of the named secrets that are set or, without names, all.
+func (c *Client) Secrets(names ...string) ([]*orrerypb.SecretView, error) {
+	response, err := c.read(secretsRequest(names, false))
+	return response.GetSecrets(), err
+}
+
+// SealedSecrets is Secrets with their encrypted values.
+func (c *Client) SealedSecrets(names []string) ([]*orrerypb.SecretView, error) {
+	response, err := c.read(secretsRequest(names, true))
+	return response.GetSecrets(), err
+}
+
+// LatestSealedSecrets is SealedSecrets from the leader. See also [CheckSealed].
+func (c *Client) LatestSealedSecrets(names []string) ([]*orrerypb.SecretView, error) {
+	response, err := c.readFromLeader(secretsRequest(names, true))
+	return response.GetSecrets(), err
+}
+
+// PutSecret creates or replaces a secret. One that is or becomes reserved for admins needs an admin of the whole cluster.
+func (c *Client) PutSecret(name string, v api.SecretValue) error {
+	if err := c.mayChangeSecret(name, v.Admin); err != nil {
+		return err
+	}
+	sealed, err := c.gateway.vault.Seal(name, v.Value)
+	if err != nil {
+		return err
+	}
+	_, err = c.write(change{
+		action: store.ActionSetSecret, target: name,
+		body: &orrerypb.Request{Body: &orrerypb.Request_PutSecret{PutSecret: &orrerypb.PutSecret{Name: name, Sealed: sealed, Admin: v.Admin, Scope: v.Scope}}},
+	})
+	return err
+}
+
+// RemoveSecret removes a secret that no job refers to or, with force, any.
+func (c *Client) RemoveSecret(name string, force bool) error {
+	if err := c.mayChangeSecret(name, false); err != nil {
+		return err
+	}
+	_, err := c.write(change{
+		action: store.ActionRemoveSecret, target: name,
+		body: &orrerypb.Request{Body: &orrerypb.Request_RemoveSecret{RemoveSecret: &orrerypb.RemoveSecret{Name: name, Force: force}}},
+	})
+	return err
+}
+
+// mayChangeSecret rejects changes of admin secrets by other callers. The state checks this again, since the
+// secret may have changed.
+func (c *Client) mayChangeSecret(name string, admin bool) error {
+	if c.Caller().IsAdmin() {
+		return nil
+	}
+	known, err := c.Secrets(name)
+	if err != nil {
+		return err
+	}
+	if admin || slices.ContainsFunc(known, (*orrerypb.SecretView).GetAdmin) {
+		return orrery.Errorf(orrery.Forbidden, "secret %q is reserved for jobs written by admins and needs the role admin in the whole cluster; %s", name, c.Caller().Describe())
+	}
+	return nil
+}
+
+// Seal checks the values of parameters and encrypts the secret ones, which the leader can no longer check.
+func (c *Client) Seal(params orrery.Params, values map[string]string) (*orrerypb.Values, error) {
+	if err := params.Check(orrery.Given{Values: values}); err != nil {
+		return nil, err
+	}
+	given, err := params.Seal(values, c.gateway.vault.Seal)
+	return wire.FromGiven(given), err
+}

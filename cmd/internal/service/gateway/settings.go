@@ -1,0 +1,107 @@
+package gateway
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Settings are the switches of the whole cluster.
+type Settings struct {
+	Index  uint64 // of the log entry that they reflect
+	Config orrery.ClusterConfig
+
+	// There are two pauses: Dkron's stops writes to jobs while scheduling continues, Orrery's stops the schedule.
+	SchedulePaused, WritesPaused bool
+
+	Scoped   bool   // some scope is defined
+	Revision uint64 // changes with each write of a named definition; 0: there are none
+
+	version uint32 // of the state
+	stored  *orrerypb.ClusterConfig
+	readAt  time.Time
+}
+
+func settingsOf(r *orrerypb.Response, err error) (Settings, error) {
+	s := Settings{
+		Index: r.GetIndex(), Config: wire.ToConfig(r.GetConfig()), SchedulePaused: r.GetPaused(), Scoped: r.GetScoped(), Revision: r.GetRevision(),
+		version: r.GetVersion(), stored: r.GetConfig(), readAt: time.Now(),
+	}
+	s.WritesPaused = r.GetWritesPaused() || s.CheckUnenforcedPause() != nil
+	return s, err
+}
+
+// CheckWrites returns [ErrWritesPaused] while writes of jobs are paused.
+func (s Settings) CheckWrites() error {
+	if s.WritesPaused {
+		return ErrWritesPaused
+	}
+	return nil
+}
+
+func statusRequest() *orrerypb.Request {
+	return &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}}
+}
+
+// Settings returns the current settings.
+func (c *Client) Settings() (Settings, error) { return settingsOf(c.read(statusRequest())) }
+
+// LatestSettings returns the leader's settings. Later reads of the request are at least as new.
+func (c *Client) LatestSettings() (Settings, error) {
+	return settingsOf(c.readFromLeader(statusRequest()))
+}
+
+// recentSettings returns settings for a write, which the leader validates again. They may be up to a second old, but
+// reflect what the client has seen and all changes to them that were made through this member.
+func (c *Client) recentSettings() (Settings, error) {
+	g := c.gateway
+	if s := g.lastSettings.Load(); s != nil && time.Since(s.readAt) < time.Second && !c.isLinearizable() && s.Index >= max(c.MinIndex(), g.settingsIndex.Load()) {
+		return *s, nil
+	}
+	s, err := c.Settings()
+	if err == nil {
+		g.lastSettings.Store(&s)
+	}
+	return s, err
+}
+
+// SetConfig replaces the configuration that all members share.
+func (c *Client) SetConfig(cfg orrery.ClusterConfig) error {
+	if cfg.Compat != orrery.CompatDefault {
+		c.Await(Features{Compat: true})
+	}
+	_, err := c.write(change{
+		action: store.ActionSetConfig,
+		body:   &orrerypb.Request{Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(cfg)}}},
+	})
+	return err
+}
+
+// PauseSchedule stops or resumes the firing of due times.
+func (c *Client) PauseSchedule(paused bool) error {
+	return c.pause(&orrerypb.PauseRequest{Paused: paused})
+}
+
+// PauseWrites refuses or allows the creation and change of jobs.
+func (c *Client) PauseWrites(paused bool) error {
+	return c.pause(&orrerypb.PauseRequest{Paused: paused, Writes: true})
+}
+
+func (c *Client) pause(r *orrerypb.PauseRequest) error {
+	_, err := c.write(change{action: store.PauseAction(r.Paused, r.Writes), body: &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: r}}})
+	return err
+}
+
+// DroppedWrites returns the confirmed writes that an upgrade has dropped. Only callers who see all scopes get any.
+func (c *Client) DroppedWrites() ([]api.DroppedWrite, error) {
+	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Dropped: true}}})
+	all := []api.DroppedWrite{}
+	for _, w := range response.GetDropped() {
+		all = append(all, api.FromDroppedWrite(w))
+	}
+	return all, err
+}

@@ -1,0 +1,97 @@
+package gateway
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Identify returns the token or login of the state that has a hash, even an expired one, with the roles that it gives. It
+// is nil if there is none. With latest, the leader is asked about one that the local state lacks, which may be a moment
+// old.
+func (c *Client) Identify(hash []byte, latest bool) (*orrerypb.TokenRecord, []*orrerypb.Grant, error) {
+	request := &orrerypb.Request{Body: &orrerypb.Request_Identify{Identify: &orrerypb.IdentifyRequest{Hash: hash}}}
+	response, err := c.read(request)
+	if err == nil && len(response.GetTokens()) == 0 && latest && c.gateway.member.Leader() != "" {
+		response, _ = c.readFromLeader(request)
+	}
+	if len(response.GetTokens()) == 0 {
+		return nil, nil, err
+	}
+	return response.GetTokens()[0], response.GetGrants(), err
+}
+
+// GrantsOf returns the roles that the state gives a caller now. The error is Forbidden if it no longer knows the caller.
+func (c *Client) GrantsOf(who Caller) ([]*orrerypb.Grant, error) {
+	response, err := c.read(&orrerypb.Request{Author: who.author(), Body: &orrerypb.Request_Identify{Identify: &orrerypb.IdentifyRequest{}}})
+	return response.GetGrants(), err
+}
+
+// Tokens returns the tokens and logins that the caller administers.
+func (c *Client) Tokens() (all []api.Token, err error) {
+	for after := uint64(0); ; {
+		response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_ListTokens{ListTokens: &orrerypb.ListTokensRequest{After: after}}})
+		for _, token := range response.GetTokens() {
+			all, after = append(all, api.FromToken(token)), token.GetId()
+		}
+		if err != nil || !response.GetCut() {
+			return all, err
+		}
+	}
+}
+
+func tokenRequest(w *orrerypb.WriteToken) *orrerypb.Request {
+	return &orrerypb.Request{Body: &orrerypb.Request_WriteToken{WriteToken: w}}
+}
+
+// CreateToken stores a token, and returns it as it is stored.
+func (c *Client) CreateToken(token *orrerypb.TokenRecord) (api.Token, error) {
+	w, err := c.write(change{
+		action: store.ActionCreateToken, target: api.TokenName(token),
+		body: tokenRequest(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}}),
+		fits: func(a *orrerypb.Answer) bool { return len(a.GetTokens()) == 1 },
+	})
+	if err != nil {
+		return api.Token{}, err
+	}
+	token.Id, token.Author, token.CreatedNs = w.GetTokens()[0], c.Author(), wire.Nanos(time.Now())
+	return api.FromToken(token), nil
+}
+
+// CreateLogin stores the login of a person whom the member has authenticated.
+func (c *Client) CreateLogin(hash []byte, person string, groups []string, until time.Time) error {
+	request := tokenRequest(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: &orrerypb.TokenRecord{
+		Hash: hash, Name: person, Groups: groups, ExpiresNs: wire.Nanos(until),
+	}}})
+	request.Author = &orrerypb.Author{Who: person, From: c.request.From, Member: c.gateway.self}
+	_, err := c.commit(request)
+	return err
+}
+
+// RevokeToken revokes a token or login.
+func (c *Client) RevokeToken(id uint64) (api.Revoked, error) {
+	return c.revoke(api.FormatID(id), &orrerypb.WriteToken{Change: &orrerypb.WriteToken_Revoke{Revoke: id}})
+}
+
+// RevokeTokensBy revokes the logins of a person and the tokens that the person has created.
+func (c *Client) RevokeTokensBy(person string) (api.Revoked, error) {
+	return c.revoke(person, &orrerypb.WriteToken{Change: &orrerypb.WriteToken_RevokeBy{RevokeBy: person}})
+}
+
+func (c *Client) revoke(target string, w *orrerypb.WriteToken) (api.Revoked, error) {
+	done, err := c.write(change{action: store.ActionRevokeToken, target: target, body: tokenRequest(w)})
+	revoked := api.Revoked{IDs: []string{}}
+	for _, id := range done.GetTokens() {
+		revoked.IDs = append(revoked.IDs, api.FormatID(id))
+	}
+	return revoked, err
+}
+
+// NoteTokenUse records that a token was used today.
+func (c *Client) NoteTokenUse(id uint64) error {
+	_, err := c.send(tokenRequest(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Used{Used: id}}))
+	return err
+}

@@ -1,0 +1,167 @@
+package gateway
+
+import (
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// During an upgrade, the server that answers may run an older release, and the state has an older version until all
+// servers are upgraded. This file knows how either shows.
+
+// ErrOlderRelease means that the servers cannot answer a request until they are upgraded.
+var ErrOlderRelease error = orrery.Errorf(orrery.Unavailable, "the servers run an older release that does not support this: upgrade the cluster first")
+
+// The Gateway actor of every release refuses with these phrases, and with the code Invalid.
+const (
+	unknownKindPhrase = "a kind that this member does not know"
+	tooLongPhrase     = "longer than a message between members"
+)
+
+func isUnknownKind(err error) bool {
+	return orrery.CodeOf(err) == orrery.Invalid && strings.Contains(err.Error(), unknownKindPhrase)
+}
+
+// exceedsMessageSize reports whether a response was too long for a message.
+func exceedsMessageSize(err error) bool {
+	return orrery.CodeOf(err) == orrery.Invalid && strings.Contains(err.Error(), tooLongPhrase)
+}
+
+// maxAskDelay is the longest delay between the tries of readUpgraded, which add up to three seconds.
+const maxAskDelay = 1600 * time.Millisecond
+
+// readUpgraded sends a read that servers of an older release do not know. It retries until another server answers or
+// the local state has caught up; if all are too old, the error is [ErrOlderRelease].
+func (c *Client) readUpgraded(body *orrerypb.Request) (*orrerypb.Response, error) {
+	for pause := 50 * time.Millisecond; ; pause *= 2 {
+		response, err := c.read(body)
+		switch {
+		case !isUnknownKind(err):
+			return response, err
+		case pause > maxAskDelay:
+			return nil, ErrOlderRelease
+		}
+		if err := c.Sleep(pause); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// readIfKnown is read for a feature that older releases lack altogether. Their response is empty.
+func (c *Client) readIfKnown(body *orrerypb.Request) (*orrerypb.Response, error) {
+	response, err := c.read(body)
+	if isUnknownKind(err) {
+		return nil, nil
+	}
+	return response, err
+}
+
+// isUnknownFilter reports whether an older release has refused the status or the order of a valid list of jobs.
+func isUnknownFilter(err error) bool { return orrery.CodeOf(err) == orrery.Invalid }
+
+// checkFiltersApplied checks that the server applied the filters. An older release ignores them, and is recognized by returning a
+// total. Without filters, its response is still correct.
+func checkFiltersApplied(req *orrerypb.ListExecutionsRequest, response *orrerypb.Response) error {
+	found := response.GetExecutions()
+	switch {
+	case response.GetTotal() == 0:
+		return nil
+	case req.Before != 0, len(req.Outcomes) > 0, len(req.Causes) > 0, req.Member != "", len(req.Reasons) > 0:
+		return orrery.Errorf(orrery.Unavailable, "this server runs an older release that does not support these filters: ask an upgraded server")
+	case response.GetTotal() > uint64(len(found)) && len(found) > 0:
+		response.More = found[len(found)-1].GetId()
+	}
+	return nil
+}
+
+// StoresLists reports whether the state can write several jobs at once: see [Client.WriteJobs].
+func (s Settings) StoresLists() bool { return store.KnowsLists(s.version) }
+
+// KnowsHolds reports whether the state has holds, and backfills of single dates.
+func (s Settings) KnowsHolds() bool { return store.KnowsHolds(s.version) }
+
+// StoresTokens reports whether the state has scopes and tokens.
+func (s Settings) StoresTokens() bool { return store.KnowsScopes(s.version) }
+
+// CheckUnenforcedPause returns [ErrWritesPaused] if writes of jobs are paused although the state would accept them. One
+// of an older version has only the pause of the schedule, which then stands for both.
+func (s Settings) CheckUnenforcedPause() error {
+	if s.SchedulePaused && !store.KnowsPauseOfWrites(s.version) {
+		return ErrWritesPaused
+	}
+	return nil
+}
+
+// Features lists what a write needs of the state's version. The zero value needs nothing.
+type Features struct {
+	Tally  bool // the counters of an imported job
+	Compat bool // the key compat
+}
+
+// FeaturesOf returns what it takes to store a job with its counters, which may be nil.
+func FeaturesOf(job orrery.Job, tally *orrerypb.Tally) Features {
+	return Features{Tally: tally != nil, Compat: job.Compat != orrery.CompatDefault}
+}
+
+// Supports reports whether the state's version has the features.
+func (s Settings) Supports(f Features) bool {
+	return (!f.Tally || store.KnowsTally(s.version)) && (!f.Compat || store.KnowsCompat(s.version))
+}
+
+// Await waits a few seconds for the state to support the features. It returns the latest settings that it could read.
+func (c *Client) Await(f Features) Settings {
+	return c.awaitSettings(func(s Settings) bool { return s.Supports(f) })
+}
+
+// versionTimeout is how long a request waits for the state to reach the version that it needs. A new cluster reaches it
+// within moments.
+const versionTimeout = 5 * time.Second
+
+func (c *Client) awaitSettings(suffice func(Settings) bool) (latest Settings) {
+	for since := time.Now(); ; time.Sleep(versionTimeout / 20) {
+		if s, err := c.Settings(); err == nil {
+			latest = s
+		}
+		if suffice(latest) || time.Since(since) >= versionTimeout || c.Err() != nil {
+			return latest
+		}
+	}
+}
+
+// checkSupported refuses a write with fields of version 6 until the state has that version. The leader checks this
+// too, but one of an earlier release would confirm the write and ignore those fields.
+func (c *Client) checkSupported(r *orrerypb.Request) error {
+	command, code := &orrerypb.Command{}, orrery.Unavailable // the codes are those that the leader would give
+	switch body := r.Body.(type) {
+	case *orrerypb.Request_PutJob:
+		command.Body = &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: body.PutJob.GetJob()}}
+	case *orrerypb.Request_PutSecret:
+		command.Body = &orrerypb.Command_PutSecret{PutSecret: body.PutSecret}
+	case *orrerypb.Request_Config:
+		command.Body, code = &orrerypb.Command_SetClusterConfig{SetClusterConfig: body.Config}, orrery.Conflict
+	}
+	needs := store.NeedsVersion(command)
+	if !store.KnowsScopes(needs) {
+		return nil
+	}
+	s, err := c.Settings()
+	if err != nil || s.version >= needs {
+		return err
+	}
+	s = c.awaitSettings(func(s Settings) bool { return s.version >= needs })
+	if err := store.CheckRaised(command, max(s.version, 1)); err != nil {
+		return orrery.Errorf(code, "%v", err)
+	}
+	return nil
+}
+
+// CheckSealed returns an error if a secret of [Client.LatestSealedSecrets] came without its value, as from an older release.
+func CheckSealed(secret *orrerypb.SecretView) error {
+	if len(secret.GetSealed()) == 0 {
+		return orrery.Errorf(orrery.Unavailable, "the leader runs an older release that cannot test jobs with secrets: upgrade the cluster first")
+	}
+	return nil
+}

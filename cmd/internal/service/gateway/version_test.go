@@ -1,0 +1,51 @@
+package gateway
+
+import (
+	"context"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A list from an older release is accepted only if the request had no filters.
+func TestListsOfAnOlderRelease(t *testing.T) {
+	two := []*orrerypb.ExecutionRecord{{Id: 9}, {Id: 8}}
+	for name, c := range map[string]struct {
+		req   *orrerypb.ListExecutionsRequest
+		total uint64
+		found []*orrerypb.ExecutionRecord
+		more  uint64
+		code  orrery.Code
+	}{
+		"a newer one": {&orrerypb.ListExecutionsRequest{Member: "m"}, 0, two, 0, ""}, "all": {&orrerypb.ListExecutionsRequest{}, 2, two, 0, ""},
+		"some": {&orrerypb.ListExecutionsRequest{}, 3, two, 8, ""}, "none of some": {&orrerypb.ListExecutionsRequest{}, 3, nil, 0, ""},
+		"before": {&orrerypb.ListExecutionsRequest{Before: 1}, 2, two, 0, orrery.Unavailable}, "outcomes": {&orrerypb.ListExecutionsRequest{Outcomes: []uint32{1}}, 2, two, 0, orrery.Unavailable},
+		"causes": {&orrerypb.ListExecutionsRequest{Causes: []uint32{1}}, 2, two, 0, orrery.Unavailable}, "reasons": {&orrerypb.ListExecutionsRequest{Reasons: []string{"exit"}}, 2, two, 0, orrery.Unavailable},
+		"members": {&orrerypb.ListExecutionsRequest{Member: "m"}, 2, two, 0, orrery.Unavailable},
+	} {
+		response := &orrerypb.Response{Total: c.total, Executions: c.found}
+		if err := checkFiltersApplied(c.req, response); orrery.CodeOf(err) != c.code || response.GetMore() != c.more {
+			t.Errorf("%s: %v, more before %d; want %q and %d", name, err, response.GetMore(), c.code, c.more)
+		}
+	}
+}
+
+// refusing is a member that refuses every request with a text.
+type refusing struct {
+	offline
+	text string
+}
+
+func (r refusing) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
+	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: r.text}}, nil
+}
+
+// A feature that an older server lacks is left out. Any other refusal is an error.
+func TestOnlyAnUnknownRequestMeansAnOlderRelease(t *testing.T) {
+	for text, want := range map[string]orrery.Code{"a request of a kind that this member does not know": "", "forecast: no name": orrery.Invalid} {
+		if _, err := New(refusing{text: text}, Options{}).AsMember(t.Context()).Forecasts("a"); orrery.CodeOf(err) != want {
+			t.Errorf("refused with %q: %v, want the code %q", text, err, want)
+		}
+	}
+}

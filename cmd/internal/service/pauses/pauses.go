@@ -1,0 +1,152 @@
+// Package pauses turns the short ways to pause and resume into writes of named pauses: skip a job's next due time, skip
+// them until a time, end a pause, resume the schedule.
+package pauses
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// End ends the current window of a pause, and returns the pause. Unless missed is zero, it replaces that of the pause.
+func End(c *gateway.Client, name string, missed orrery.Missed) (api.NamedView, error) {
+	k, err := c.LatestCatalog()
+	if err != nil {
+		return api.NamedView{}, err
+	}
+	var conflict error
+	if p, now := k.Pause(name), time.Now(); p != nil {
+		switch w, left := p.Window(now); {
+		case left && (w.Contains(now) || p.Schedule == ""): // ending a single window before it begins cancels it
+		case left:
+			conflict = orrery.Errorf(orrery.Conflict, "pause %q is not in force: its next window begins at %s; edit or delete it to prevent that", name, w.From.UTC().Format(time.RFC3339))
+		default:
+			conflict = orrery.Errorf(orrery.Conflict, "pause %q has already ended", name)
+		}
+	}
+	return write(c.Unless(conflict), &orrerypb.WriteNamed{Named: wire.FromPause(orrery.Pause{Name: name, Missed: missed}), Resume: true})
+}
+
+// write writes or resumes a pause, and returns it.
+func write(c *gateway.Client, w *orrerypb.WriteNamed) (api.NamedView, error) {
+	if err := c.WriteNamed(w); err != nil {
+		return api.NamedView{}, err
+	}
+	all, err := c.Named(api.KindPause, w.GetNamed().GetName(), false)
+	if err != nil {
+		return api.NamedView{}, err
+	}
+	return all[0], nil
+}
+
+// ResumeSchedule ends the pause of the whole schedule. Unless missed is zero, it decides which of the held due times run:
+// their time is first recorded as a pause that has ended.
+func ResumeSchedule(c *gateway.Client, missed orrery.Missed) error {
+	if missed != 0 {
+		settings, err := c.LatestSettings()
+		if err != nil {
+			return err
+		}
+		first, _, err := c.FirstJobs(1, &orrerypb.ListJobsRequest{Sort: "next", Brief: true})
+		for _, v := range first {
+			p := orrery.Pause{Name: "schedule-paused", From: wire.Time(v.GetState().GetNextNs()), Until: time.Now().UTC(), Missed: missed}
+			if settings.SchedulePaused && !p.From.IsZero() && p.From.Before(p.Until) {
+				err = c.WriteNamed(&orrerypb.WriteNamed{Named: wire.FromPause(p)})
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return c.PauseSchedule(false)
+}
+
+// SkipUntil skips the due times of a job until a time in the format of [api.ParseWhen], and returns the pause that does so.
+func SkipUntil(c *gateway.Client, job, when string) (api.NamedView, error) {
+	return skipDueTimes(c, "disable", job, func(s *orrery.Schedule, _ time.Time) (from, until time.Time, err error) {
+		from = time.Now().UTC().Truncate(time.Second)
+		if until = api.ParseWhen(when, from, s.Zone()); !until.After(from) {
+			err = orrery.Invalidf("until %q: expected a future time such as %s, or a duration such as 2h", when, from.In(s.Zone()).AddDate(0, 0, 1).Format("2006-01-02T15:04"))
+		}
+		return from, until, err
+	})
+}
+
+// EndSkipUntil ends the pause that [SkipUntil] has written for a job, if it is in force.
+func EndSkipUntil(c *gateway.Client, job string) error {
+	k, err := c.LatestCatalog()
+	if err != nil {
+		return err
+	}
+	p := k.Pause(pauseName("disable", job))
+	if p == nil || !slices.Equal(p.Jobs, []string{job}) || p.Schedule != "" {
+		return nil
+	}
+	if w, left := p.Window(time.Now()); !left || !w.Contains(time.Now()) {
+		return nil
+	}
+	return c.Part("/pause").WriteNamed(&orrerypb.WriteNamed{Named: wire.FromPause(orrery.Pause{Name: p.Name}), Resume: true})
+}
+
+// SkipNext skips the next due time of a job that an earlier call has not skipped, and returns the pause that does so.
+func SkipNext(c *gateway.Client, job string) (api.NamedView, error) {
+	return skipDueTimes(c, "skip", job, func(s *orrery.Schedule, skipped time.Time) (from, until time.Time, err error) {
+		if from = s.Next(cmp.Or(skipped, time.Now()).Add(-1)); from.IsZero() {
+			err = orrery.Errorf(orrery.Conflict, "job %q has no further due time to skip", job)
+		}
+		return from, from.Add(time.Second), err
+	})
+}
+
+// skipDueTimes writes a pause that skips the due times of one job in a window. A pause that an earlier call with this
+// verb wrote keeps its beginning unless it has ended; window gets its end, or the zero time.
+func skipDueTimes(c *gateway.Client, verb, name string, window func(s *orrery.Schedule, skipped time.Time) (from, until time.Time, err error)) (none api.NamedView, err error) {
+	k, err := c.LatestCatalog()
+	if err != nil {
+		return none, err
+	}
+	view, err := c.Job(name)
+	if err != nil {
+		return none, err
+	}
+	job, schedule, err := k.Schedule(view)
+	if err != nil {
+		return none, err
+	}
+	if s := view.GetState(); s.GetNextNs() == 0 && s.GetBookings() == 0 && len(job.Triggers) == 0 && (verb == "skip" || len(job.Needs) == 0) {
+		return none, orrery.Errorf(orrery.Conflict, "job %q has no due time to skip: it is disabled, or runs only manually or after other jobs", job.Name)
+	}
+	p, earlier := orrery.Pause{Name: pauseName(verb, job.Name), Timezone: schedule.Zone().String(), Jobs: []string{job.Name}, Scope: job.Scope(), Missed: orrery.MissedSkip}, orrery.PauseWindow{}
+	if stored := k.Pause(p.Name); stored != nil {
+		if !slices.Equal(stored.Jobs, p.Jobs) || stored.Schedule != "" {
+			return none, orrery.Errorf(orrery.Conflict, "pause %q exists and has another purpose: rename or delete it first", p.Name)
+		}
+		if w, ok := stored.Window(time.Now()); ok {
+			earlier = w
+		}
+	}
+	if p.From, p.Until, err = window(schedule, earlier.Until); err != nil {
+		return none, err
+	}
+	p.From = cmp.Or(earlier.From, p.From)
+	return write(c, &orrerypb.WriteNamed{Named: wire.FromPause(p)})
+}
+
+// pauseName returns the name of a pause of one job. A checksum replaces the end of a name that is too long.
+func pauseName(verb, job string) string {
+	const maxName = 128
+	name := verb + "-" + job
+	if len(name) > maxName {
+		name = fmt.Sprintf("%s-%08x", strings.ToValidUTF8(name[:maxName-9], ""), crc32.ChecksumIEEE([]byte(job)))
+	}
+	return name
+}

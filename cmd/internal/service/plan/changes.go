@@ -1,0 +1,131 @@
+package plan
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+)
+
+// Changes yields what applying the list does. It stops early if the request ends.
+func (l *List) Changes(yield func(api.Change) bool) {
+	for _, n := range l.named {
+		if !yield(n.Change) {
+			return
+		}
+	}
+	for _, j := range l.jobs {
+		if l.client.Err() != nil || !yield(l.describe(j)) {
+			return
+		}
+	}
+}
+
+// decode decodes a job and compares it with the existing one.
+func (l *List) decode(j *listedJob) change {
+	if j.deletes {
+		current := l.existing[j.name]
+		return change{name: j.name, action: api.ActionDelete, job: gateway.DefinitionOf(current.view()), version: current.version}
+	}
+	read := j.source.Read()
+	job, _ := read.Job.ToDomain(l.catalog.Config) // validated by addJob
+	return l.compare(read, job)
+}
+
+func (l *List) decodeAll(some []*listedJob) (all []change) {
+	for _, j := range some {
+		all = append(all, l.decode(j))
+	}
+	return all
+}
+
+func (l *List) compare(read *definition.Definition, job orrery.Job) change {
+	current := l.existing[job.Name].view()
+	_ = assignScope(&job, current, l.scope, l.client.Caller().Rights) // checked by checkOwners
+	wanted := compare(current, job, l.catalog.Config, l.client.SeesSecrets(job.Scope()) && (current == nil || l.client.SeesSecrets(gateway.ScopeOf(current))))
+	wanted.source, wanted.tally = read.Source.Compact(), importedTally(&read.Job)
+	return wanted
+}
+
+// describe is like decode, and adds warnings and due times.
+func (l *List) describe(j *listedJob) api.Change {
+	if j.deletes {
+		shown := api.Change{Name: j.name, Action: api.ActionDelete, Version: l.existing[j.name].version}
+		l.existing[j.name].addWaiting(&shown, orrery.Job{})
+		return shown
+	}
+	read, cfg := j.source.Read(), l.catalog.Config
+	job, warnings, err := validateJob(l.client, &read.Job, cfg)
+	if err != nil { // the cluster has changed since addJob accepted the job
+		job, _ = read.Job.ToDomain(cfg)
+	}
+	ch := l.compare(read, job)
+	shown := api.Change{Name: ch.name, Action: ch.action, Fields: ch.fields, Changes: ch.values, Version: ch.version}
+	if ch.action == api.ActionUpdate && read.Job.MayNeedCaution() {
+		shown.Cautions = read.Job.Cautions(gateway.DefinitionOf(l.existing[job.Name].view()), job, cfg)
+	}
+	shown.Warnings = slices.Concat(shown.Cautions, textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
+		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job), l.withheld.Warnings(l.client, ch.job))
+	l.existing[job.Name].addWaiting(&shown, job)
+	shown.ScheduleText, shown.Next = l.schedule(ch.job)
+	return shown
+}
+
+// jobAfter returns a job as it is after the list is applied.
+func (l *List) jobAfter(name string) (orrery.Job, bool) {
+	if j := l.wanted.byName[name]; j != nil {
+		return l.decode(j).job, true
+	}
+	return gateway.DefinitionOf(l.existing[name].view()), l.existing[name] != nil
+}
+
+// schedule returns the description of a job's schedule, and its next due times.
+func (l *List) schedule(job orrery.Job) (text string, next []api.Occurrence) {
+	created, cfg := l.now, l.catalog.Config
+	if current := l.existing[job.Name]; current != nil {
+		created = wire.Time(current.createdNs)
+	}
+	if l.next > 0 && !job.Disabled {
+		if schedule, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, created)); err == nil {
+			next = agenda.OccurrencesOf(job, schedule, l.catalog.Pauses, l.now, l.next)
+		}
+	}
+	return api.DescribeSchedule(job, cfg, created), next
+}
+
+// Edit is what a list does to one job.
+type Edit struct {
+	Action string     // one of the Action constants of package api
+	Job    orrery.Job // afterwards or, for a deletion, before
+}
+
+// maxDeclared limits the total size in bytes of jobs that are decoded together. With aliases, a short YAML text can
+// expand to gigabytes.
+const maxDeclared = 16 << 20
+
+// Edits returns all jobs of the list, decoded, and the other definitions that change. It is for short lists: the error
+// is Invalid if the jobs take too much memory.
+func (l *List) Edits() (jobs []Edit, named []api.Named, err error) {
+	size := 0
+	for _, j := range l.jobs {
+		ch := l.decode(j)
+		if jobs = append(jobs, Edit{ch.action, ch.job}); !j.deletes {
+			size += proto.Size(wire.FromJob(ch.job))
+		}
+		if size > maxDeclared {
+			return nil, nil, orrery.Invalidf("the jobs have more than %d bytes: send fewer, or use orrery rehearse", maxDeclared)
+		}
+	}
+	for _, n := range l.named {
+		if n.Action != api.ActionNone {
+			named = append(named, api.FromNamed(n.Named))
+		}
+	}
+	return jobs, named, nil
+}

@@ -1,0 +1,132 @@
+package plan
+
+import (
+	"reflect"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// change is what happens to one job.
+type change struct {
+	name    string
+	action  string     // one of the Action constants of package api, or an action of bulk.go
+	job     orrery.Job // after the change or, for a deletion, before it
+	version uint64     // of the existing job, which the change requires; 0: any
+
+	tally   *orrerypb.Tally   // counters imported with a new job; nil: none
+	source  definition.Source // position in the list
+	refusal error             // why it is not even tried; nil: it is
+
+	fields   []string // that an update changes
+	values   []api.FieldChange
+	warnings []string
+}
+
+// writes reports whether the job is created or updated.
+func (ch change) writes() bool { return ch.action == api.ActionCreate || ch.action == api.ActionUpdate }
+
+// compare determines the change of a job. Explicit and omitted defaults are equal. Without secrets,
+// possible secrets are not compared, since that would let the caller guess them.
+func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secrets bool) change {
+	ch := change{name: job.Name, action: api.ActionCreate, job: job}
+	if v == nil {
+		return ch
+	}
+	current := gateway.DefinitionOf(v)
+	ch.version = v.GetState().GetVersion()
+	if api.HasEmptyConcurrency(current) {
+		api.KeepEmptyConcurrency(&ch.job)
+	}
+	desired := ch.job
+	if !secrets {
+		shown := desired.Redacted()
+		if !reflect.DeepEqual(shown, desired) {
+			ch.warnings = []string{"possible secrets are not compared without the role write: plan with such a token to see whether they change"}
+		}
+		current, desired = current.Redacted(), shown
+	}
+	ch.action, ch.fields = api.ActionUpdate, api.Differing(withExplicitDefaults(current, cfg), withExplicitDefaults(desired, cfg))
+	if len(ch.fields) == 0 || current.Legacy && slices.Equal(ch.fields, []string{"legacy"}) { // the unchanged file of a legacy job
+		ch.action, ch.fields, ch.job.Legacy = api.ActionNone, nil, current.Legacy
+		return ch
+	}
+	show := orrery.Job.ForReaders
+	if secrets {
+		show = orrery.Job.Redacted // plans end up in CI logs
+	}
+	before, after := api.FromDomain(show(current).WithDefaults(cfg)), api.FromDomain(show(desired).WithDefaults(cfg))
+	for _, name := range ch.fields {
+		ch.values = append(ch.values, api.FieldChange{Field: name, Before: detached(before.Field(name)), After: detached(after.Field(name))})
+	}
+	return ch
+}
+
+// withExplicitDefaults returns a job with its defaults filled in, but with its executor options as written, since compat: dkron
+// would translate them.
+func withExplicitDefaults(job orrery.Job, cfg orrery.ClusterConfig) api.Job {
+	options := job.ExecutorConfig
+	job = job.WithDefaults(cfg)
+	job.ExecutorConfig = options
+	return api.FromDomain(job)
+}
+
+// detached returns a copy of a field's value, since the original keeps the whole job in memory.
+func detached(value any) any {
+	if value == nil {
+		return nil
+	}
+	own := reflect.New(reflect.TypeOf(value)).Elem()
+	own.Set(reflect.ValueOf(value))
+	return own.Interface()
+}
+
+// existingJob is a job of the cluster that a list is compared with. It stays encoded, which takes a fraction of the
+// memory.
+type existingJob struct {
+	name, scope  string
+	needs        []string // as in a step
+	waits        int32
+	uid, version uint64
+	createdNs    int64
+	job          []byte
+
+	open, waiting, bookings int32 // its executions, those of them that have not started, and its bookings; see countWaiting
+}
+
+// existingJobs returns all jobs by name.
+func existingJobs(c *gateway.Client) (map[string]*existingJob, error) {
+	all, err := gateway.CompactJobs(c, newExistingJob, func(e *existingJob) uint64 { return e.uid })
+	current := make(map[string]*existingJob, len(all))
+	for _, e := range all {
+		current[e.name] = e
+	}
+	return current, err
+}
+
+func newExistingJob(v *orrerypb.JobView) *existingJob {
+	state, job := v.GetState(), v.GetRecord().GetJob()
+	e := &existingJob{name: state.GetName(), scope: gateway.ScopeOf(v), uid: state.GetUid(), version: state.GetVersion(), createdNs: v.GetRecord().GetCreatedNs()}
+	for _, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
+		e.needs = append(e.needs, need.GetJob())
+	}
+	e.waits, e.open, e.bookings = int32(len(job.GetWaitFor())), int32(state.GetOpen()), int32(state.GetBookings())
+	e.job, _ = proto.Marshal(job) // it was decoded from the same format
+	return e
+}
+
+// view returns the definition, version and creation time of the job, or nil if e is nil.
+func (e *existingJob) view() *orrerypb.JobView {
+	if e == nil {
+		return nil
+	}
+	job := new(orrerypb.Job)
+	_ = proto.Unmarshal(e.job, job) // encoded by newExistingJob
+	return &orrerypb.JobView{State: &orrerypb.JobState{Name: e.name, Version: e.version}, Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs}}
+}

@@ -1,0 +1,174 @@
+package plan
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Job is a job that a caller has sent.
+type Job struct {
+	orrery.Job
+	tally  *orrerypb.Tally
+	source definition.Source
+}
+
+// ReadJob decodes and validates a job, and warns the caller of what is probably unintended. name is its name unless the
+// text has one. If the job is invalid under k, which may be cached, it tries again with the current catalog. After an
+// error the result has a name if the text could be decoded.
+func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name string) (j Job, err error) {
+	read, err := p.decodeJob(c, t, name)
+	if err != nil {
+		return j, err
+	}
+	j.source, j.tally = read.Source, importedTally(&read.Job)
+	var warnings []string
+	if j.Job, warnings, err = validateJob(c, &read.Job, k.Config); err != nil {
+		current := c.Catalog
+		if k.Config.Calendars.Check(j.Days) != nil {
+			current = c.LatestCatalog // the calendar may just have been written through another member
+		}
+		if k, err = current(); err != nil {
+			return j, err
+		}
+		j.Job, warnings, err = validateJob(c, &read.Job, k.Config)
+	}
+	if err != nil {
+		return j, invalidJob(read.Job.Name, err, check.FieldOf(err), mistakesOf(read, problemsOf(c, &read.Job, k.Config, err)))
+	}
+	c.Warn(j.Name, slices.Concat(warnings, useWarnings(k, j.Job), agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job))...)
+	if name != "" && name != j.Name {
+		c.Warn(j.Name, "created as a copy: job "+name+", named in the path, is unchanged")
+	}
+	keepEmptyConcurrency(t.Bytes, &j.Job)
+	if err := assignOwnScope(c, &j.Job, k); err != nil {
+		return j, err
+	}
+	c.Warn(j.Name, cautions(c, &read.Job, j.Job, k.Config)...)
+	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, c.Candidates()).Warnings(c, j.Job)...)
+	return j, nil
+}
+
+func (p *Planner) decodeJob(c *gateway.Client, t Text, name string) (*definition.Definition, error) {
+	done, err := p.admit(c, t)
+	if err != nil {
+		return nil, parseError(err)
+	}
+	read, unknown, err := definition.DecodeJob(t.Bytes, t.YAML)
+	if done(); err != nil {
+		return nil, parseError(err)
+	}
+	if read.Job.Name = cmp.Or(read.Job.Name, name); read.Errors != nil {
+		return nil, parseError(read.Errors[0], mistakesOf(read, read.Errors)...)
+	}
+	if c.Warn("", ignored(unknown)...); len(unknown) == 0 {
+		c.Warn(read.Job.Name, textWarnings(read)...)
+	}
+	return read, nil
+}
+
+// Put creates or replaces the job. Unless version is 0, the stored one must have it. With run, a new job also runs.
+// invalid is the error of [Planner.ReadJob]: a retry still gets the answer to its first try, when the job was valid.
+func (j Job) Put(c *gateway.Client, k gateway.Catalog, invalid error, version uint64, run bool) (gateway.Written, error) {
+	put := &orrerypb.PutJobRequest{Job: wire.FromJob(j.Job), CheckVersion: version, RunOnCreate: run, Tally: j.tally}
+	switch features := gateway.FeaturesOf(j.Job, j.tally); {
+	case invalid != nil && j.Name == "":
+		return gateway.Written{}, invalid
+	case invalid != nil:
+		return c.Unless(invalid).PutJob(put)
+	case !k.Supports(features):
+		c.Await(features)
+	}
+	done, err := c.PutJob(put)
+	if orrery.CodeOf(err) == orrery.Invalid {
+		err = invalidJob(j.Name, err, check.FieldOfAnswer(err.Error()), []api.Mistake{j.source.Mistake(j.Name, err)})
+	}
+	return done, err
+}
+
+// RunUpdated runs the job after a Put that has not: the state only runs new jobs, Dkron also existing ones.
+func (j Job) RunUpdated(c *gateway.Client, put gateway.Written) (gateway.Written, error) {
+	if put.GetExecution() != 0 {
+		return put, nil
+	}
+	ran, err := c.Part("/update/run").Run(&orrerypb.RunRequest{Name: j.Name})
+	if j.Disabled && orrery.CodeOf(err) == orrery.NotFound { // the write succeeded; Dkron does not run a disabled job
+		c.Warn(j.Name, err.Error())
+		return put, nil
+	}
+	return ran, err
+}
+
+// cautions returns the cautions about replacing the stored job, if there is one, with j.
+func cautions(c *gateway.Client, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig) []string {
+	if !j.MayNeedCaution() {
+		return nil
+	}
+	view, err := c.PeekJob(job.Name)
+	if err != nil {
+		return nil
+	}
+	return j.Cautions(gateway.DefinitionOf(view), job, cfg)
+}
+
+// keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.
+func keepEmptyConcurrency(body []byte, job *orrery.Job) {
+	if !bytes.Contains(bytes.ToLower(body), []byte("concurrency")) {
+		return
+	}
+	var sent struct{ Concurrency *string }
+	if json.Unmarshal(body, &sent) == nil && sent.Concurrency != nil && *sent.Concurrency == "" {
+		api.KeepEmptyConcurrency(job)
+	}
+}
+
+// importedTally returns the counters that a job imported from Dkron keeps, or nil. A job with a version comes from
+// Orrery, and its copy starts at zero.
+func importedTally(j *api.Job) *orrerypb.Tally {
+	if j.Version != 0 {
+		return nil
+	}
+	return tallyOf(j)
+}
+
+// tallyOf returns the counters of an imported job, or nil if it has none.
+func tallyOf(j *api.Job) *orrerypb.Tally {
+	if j.SuccessCount == 0 && j.ErrorCount == 0 && j.LastSuccess.IsZero() && j.LastError.IsZero() {
+		return nil
+	}
+	return &orrerypb.Tally{Successes: j.SuccessCount, Errors: j.ErrorCount, LastSuccessNs: wire.Nanos(j.LastSuccess.Time), LastErrorNs: wire.Nanos(j.LastError.Time)}
+}
+
+// Versions returns the versions of a job's definition, latest first.
+func Versions(c *gateway.Client, name string) ([]api.Version, error) {
+	view, err := c.JobWithFormer(name)
+	if err != nil {
+		return nil, err
+	}
+	c.ReportIndex()
+	records := append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...)
+	versions := make([]api.Version, len(records))
+	for i, record := range records {
+		job := wire.ToJob(record.GetJob())
+		if !c.SeesSecrets(job.Scope()) {
+			job = job.ForReaders()
+		}
+		versions[i] = api.Version{
+			Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Job: api.FromDomain(job),
+		}
+		if i > 0 {
+			versions[i-1].Changed = api.Differing(versions[i].Job, versions[i-1].Job)
+		}
+	}
+	return versions, nil
+}

@@ -1,0 +1,258 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
+	"github.com/orrery-scheduler/orrery/internal/check"
+)
+
+// ListOptions say how to read a list. The text may set Prune, PruneScope and Scope too.
+type ListOptions struct {
+	Scope      string // that the jobs of the list belong to
+	Prune      bool   // delete all jobs that are not in the list, except those with a scope
+	PruneScope bool   // delete all jobs of Scope that are not in the list
+
+	Latest bool // compare with the leader's state, as a write must
+	Next   int  // number of due times to plan for each job
+}
+
+// listedJob is a job of a [List].
+type listedJob = compactJob[definition.Source]
+
+// List is a valid list of definitions, compared with the state.
+type List struct {
+	client   *gateway.Client
+	catalog  gateway.Catalog // with the other definitions of the list, once it is read
+	existing map[string]*existingJob
+	now      time.Time
+	withheld withheld.Check
+	next     int    // number of due times to return for each job
+	scope    string // of the list
+
+	named    []NamedChange    // written first
+	jobs     []*listedJob     // in the order of their changes
+	features gateway.Features // of the first job that the state cannot store yet; zero: there is none
+
+	// While the list is read:
+	wanted      jobSet[definition.Source] // kept if waits is set
+	definitions []*definition.Definition  // all but jobs
+	deferred    []listedJob               // jobs with days, whose calendars may follow
+	listed      int                       // number of definitions
+	waits       bool                      // some job has wait_for or finish_by
+	withSecrets []*listedJob              // jobs that refer to secrets
+	invalid     []api.Mistake
+	dkron       string // the phrase for the last of those
+	decodeErr   error  // the first decoding error
+}
+
+// ReadList reads a list, checks it against the existing jobs and orders its changes. It validates each job as it is
+// read, and stops after a hundred errors.
+func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, error) {
+	current := c.Catalog
+	if o.Latest {
+		current = c.LatestCatalog
+	}
+	k, err := current()
+	if err != nil {
+		return nil, err
+	}
+	l := &List{client: c, catalog: k, now: time.Now(), next: o.Next}
+	if l.existing, err = existingJobs(c); err != nil { // at least as new as the catalog
+		return nil, err
+	}
+	declared, err := p.decodeList(l, t)
+	if err := l.listError(err); err != nil {
+		return nil, err
+	}
+	if len(l.wanted.byName) == 0 && l.definitions != nil {
+		declared.Jobs = nil // other definitions alone must not prune all jobs
+	}
+	declared.Prune, declared.PruneScope, declared.Scope = declared.Prune || o.Prune, declared.PruneScope || o.PruneScope, cmp.Or(declared.Scope, o.Scope)
+	l.scope, l.withheld = declared.Scope, p.opts.Withheld.Check(c.Context(), l.catalog, c.Candidates())
+	if err := cmp.Or(checkScope(declared), l.checkOwners()); err != nil {
+		return nil, err
+	}
+	if declared.Prune || declared.PruneScope {
+		l.prune()
+	}
+	if l.jobs, err = arrange(c, l.existing, l.wanted.byName); err != nil {
+		return nil, err
+	}
+	if l.named, err = p.compareNamed(c, k, l.catalog, l.definitions, l.covers); err != nil {
+		return nil, err
+	}
+	if !l.waits {
+		l.wanted.byName = nil
+	}
+	for some := range slices.Chunk(l.withSecrets, maxBatch) {
+		if err := checkSecrets(c, l.decodeAll(some)); err != nil {
+			return nil, err
+		}
+	}
+	return l, l.countWaiting()
+}
+
+// decodeList adds the definitions of a text to l. It validates the other definitions before the jobs that may use their
+// calendars.
+func (p *Planner) decodeList(l *List, t Text) (api.Declaration, error) {
+	done, err := p.admit(l.client, t)
+	if err != nil {
+		return api.Declaration{}, err
+	}
+	decode := definition.DecodeJobs
+	if t.YAML {
+		decode = definition.DecodeYAMLJobs
+	}
+	declared, unknown, err := decode(t.Bytes, l.add)
+	done()
+	if l.client.Warn("", ignored(unknown)...); err != nil {
+		return declared, err
+	}
+	var invalid []api.Mistake
+	l.catalog, invalid = p.validateNamed(l.client, l.catalog, l.definitions)
+	l.invalid = append(invalid, l.invalid...)
+	for _, j := range l.deferred {
+		if err := cmp.Or(l.client.Err(), l.addJob(j.source.Read(), int(j.position))); err != nil {
+			return declared, err
+		}
+	}
+	l.deferred = nil
+	return declared, nil
+}
+
+var (
+	errTooManyErrors = errors.New("too many mistakes")
+	notChecked       = api.Mistake{Message: "the rest was not checked"}
+)
+
+func (l *List) add(read *definition.Definition) error {
+	if err := l.client.Err(); err != nil {
+		return err
+	}
+	if read.Errors != nil {
+		l.decodeErr = cmp.Or(l.decodeErr, read.Errors[0])
+		l.addErrors(read, read.Errors...)
+		return l.checkErrorLimit()
+	}
+	switch l.listed++; {
+	case l.listed > maxJobs:
+		return tooManyJobs()
+	case read.Named != nil && len(l.definitions) == orrery.MaxCalendars+orrery.MaxPauses+orrery.MaxResources+orrery.MaxScopes:
+		return orrery.Invalidf("more than %d calendars, pauses, resources and scopes, the maximum of a cluster", len(l.definitions))
+	case read.Named != nil:
+		l.definitions = append(l.definitions, read)
+	case read.Job.Days != nil:
+		l.deferred = append(l.deferred, listedJob{step{position: int32(l.listed)}, read.Source.Compact()})
+	default:
+		return l.addJob(read, l.listed)
+	}
+	return nil
+}
+
+func (l *List) addJob(read *definition.Definition, position int) error {
+	job, _, err := validateJob(l.client, &read.Job, l.catalog.Config)
+	switch {
+	case err != nil:
+		l.addErrors(read, problemsOf(l.client, &read.Job, l.catalog.Config, err)...)
+	case l.wanted.byName[job.Name] != nil:
+		l.addErrors(read, errListedTwice)
+	default:
+		j, err := l.wanted.add(job, position, read.Source.Compact())
+		if err != nil {
+			return err
+		}
+		if l.waits = l.waits || j.waits > 0 || job.FinishBy != ""; len(job.SecretNames()) > 0 {
+			l.withSecrets = append(l.withSecrets, j)
+		}
+		if features := gateway.FeaturesOf(job, importedTally(&read.Job)); !l.catalog.Supports(features) {
+			l.features = cmp.Or(l.features, features)
+		}
+	}
+	return l.checkErrorLimit()
+}
+
+var errListedTwice = errors.New("is in the list twice")
+
+func (l *List) addErrors(read *definition.Definition, all ...error) {
+	for _, err := range all[:min(len(all), maxListedErrors)] {
+		l.invalid = append(l.invalid, read.Mistake(read.Name(), err))
+		l.dkron = dkronPhrase(read.Name(), check.FieldOf(err))
+	}
+}
+
+func (l *List) checkErrorLimit() error {
+	if len(l.invalid) < maxListedErrors {
+		return nil
+	}
+	l.invalid = append(l.invalid[:maxListedErrors], notChecked)
+	return errTooManyErrors
+}
+
+// listError returns the error response for the list, or nil. err is the error of the decoder.
+func (l *List) listError(err error) error {
+	switch {
+	case errors.Is(err, gateway.ErrClientGone):
+		return err
+	case err != nil && !errors.Is(err, errTooManyErrors):
+		return parseError(err, l.invalid...)
+	case l.decodeErr != nil:
+		return parseError(l.decodeErr, l.invalid...)
+	case len(l.invalid) > 0:
+		return invalidList(l.dkron, l.invalid)
+	}
+	return nil
+}
+
+// checkOwners rejects a list with jobs that belong to another scope, or do not fit theirs.
+func (l *List) checkOwners() error {
+	if l.scope == "" && l.catalog.ScopeNames() == nil {
+		return nil
+	}
+	var foreign []api.Mistake
+	var code orrery.Code
+	for _, name := range slices.Sorted(maps.Keys(l.wanted.byName)) {
+		if err := l.client.Err(); err != nil {
+			return err
+		}
+		read := l.wanted.byName[name].source.Read()
+		job, _ := read.Job.ToDomain(l.catalog.Config) // validated by add
+		err, about := assignScope(&job, l.existing[name].view(), l.scope, l.client.Caller().Rights), "metadata"
+		if err == nil {
+			err, about = l.catalog.CheckJob(job), ""
+		}
+		if err != nil {
+			code = cmp.Or(code, orrery.CodeOf(err))
+			if foreign = append(foreign, read.MistakeIn(name, about, err)); len(foreign) == maxListedErrors {
+				foreign = append(foreign, notChecked)
+				break
+			}
+		}
+	}
+	if len(foreign) > 0 {
+		return refuse(code, foreign)
+	}
+	return nil
+}
+
+// prune deletes the jobs of the list's scope that are not in the list.
+func (l *List) prune() {
+	for name, current := range l.existing {
+		if l.wanted.byName[name] == nil && current.scope == l.scope {
+			l.wanted.put(&listedJob{step: step{name: name, needs: current.needs, deletes: true}})
+		}
+	}
+}
+
+// covers reports whether a pause covers a job of the list.
+func (l *List) covers(p orrery.Pause) bool {
+	return slices.ContainsFunc(l.jobs, func(j *listedJob) bool { return p.CoversJob(j.name, l.scope) })
+}

@@ -1,0 +1,141 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// NamedChange is what writing a calendar, pause, resource or scope does.
+type NamedChange struct {
+	api.Change
+	Named *orrerypb.Named // to write; nil: an earlier try has written it
+}
+
+// ReadNamed reads the definition of a kind with a name, and compares it with the leader's. With forWrite, a retry is not
+// rejected for what has become invalid since its first try.
+func (p *Planner) ReadNamed(c *gateway.Client, text []byte, kind, name string, forWrite bool) (none NamedChange, err error) {
+	done, err := p.admit(c, Text{Bytes: text, YAML: true})
+	if err != nil {
+		return none, err
+	}
+	read, err := definition.DecodeNamed(text, kind, name)
+	if done(); err != nil {
+		return none, parseError(err)
+	}
+	if read.Named.Kind() != kind || read.Name() != name {
+		return none, orrery.Invalidf("the body defines the %s %q: expected the %s %q, as in the path", read.Named.Kind(), read.Name(), kind, name)
+	}
+	k, err := c.LatestCatalog()
+	if err != nil {
+		return none, err
+	}
+	after, invalid := p.validateNamed(c, k, []*definition.Definition{read})
+	if invalid != nil {
+		if err = refuse(orrery.Invalid, invalid); forWrite {
+			err = c.Unless(err).WriteNamed(&orrerypb.WriteNamed{Named: &orrerypb.Named{Kind: kind, Name: name}})
+		}
+		return NamedChange{Change: api.Change{Kind: kind, Name: name, Action: api.ActionNone}}, err
+	}
+	changes, err := p.compareNamed(c, k, after, []*definition.Definition{read}, func(orrery.Pause) bool { return false })
+	if err != nil {
+		return none, err
+	}
+	return changes[0], nil
+}
+
+// validateNamed validates definitions and assigns their scopes. It returns the catalog with their calendars, capacities
+// and scopes.
+func (p *Planner) validateNamed(c *gateway.Client, k gateway.Catalog, all []*definition.Definition) (after gateway.Catalog, invalid []api.Mistake) {
+	cfg, capacities, seen := api.WithNamed(k.Config, definitionsOf(all)), map[string]int64{}, map[[2]string]bool{}
+	var scopes []*orrerypb.Named
+	for _, read := range all {
+		kind, name, problems := read.Named.Kind(), read.Name(), read.Problems(cfg)
+		pause, _ := read.Named.ToPause(cfg)
+		if err := cfg.Calendars.Check(pause.Days); err != nil {
+			problems = append(problems, err)
+		}
+		if err := assignNamedScope(c, read.Named, k); err != nil {
+			problems = append(problems, err)
+		}
+		if err := p.opts.CheckReceivers(read.Named.Notify); err != nil {
+			problems = append(problems, orrery.Invalidf("notify %v", err))
+		}
+		if kind == api.KindScope && problems == nil {
+			scopes = append(scopes, read.Named.ToWire(cfg))
+		}
+		if resource, _ := read.Named.ToResource(); kind == api.KindResource {
+			capacities[name] = resource.Capacity
+		}
+		if seen[[2]string{kind, name}] {
+			problems = append(problems, errListedTwice)
+		}
+		for _, m := range mistakesOf(read, problems[:min(len(problems), maxListedErrors-len(invalid))]) {
+			m.Kind = kind
+			invalid = append(invalid, m)
+		}
+		seen[[2]string{kind, name}] = true
+	}
+	return k.With(cfg, capacities, scopes), invalid
+}
+
+func definitionsOf(all []*definition.Definition) (named []api.Named) {
+	for _, read := range all {
+		named = append(named, *read.Named)
+	}
+	return named
+}
+
+// compareNamed compares valid definitions with the catalog, and returns their changes in the order of their kinds. after
+// has their calendars. coversListed reports whether a pause covers one of the jobs that are written with them.
+func (p *Planner) compareNamed(c *gateway.Client, k, after gateway.Catalog, all []*definition.Definition, coversListed func(orrery.Pause) bool) (changes []NamedChange, err error) {
+	var jobs []agenda.Job
+	for _, read := range all {
+		named := read.Named.ToWire(after.Config)
+		view, current := k.Preview(named, after.Config), k.Record(named.Kind, named.Name)
+		ch := api.Change{
+			Kind: view.Kind, Name: view.Name, Action: api.ActionCreate, Version: current.GetVersion(),
+			ScheduleText: view.Text, Warnings: append(read.Warnings(), view.Warnings...),
+		}
+		if current != nil {
+			ch.Action, ch.Changes = api.ActionNone, api.FromNamed(k.Redact(current.GetNamed())).ChangesTo(view.Definition)
+		}
+		for _, field := range ch.Changes {
+			ch.Action, ch.Fields = api.ActionUpdate, append(ch.Fields, field.Field)
+		}
+		if ch.Action == api.ActionNone { // unlike the list, the catalog knows whether a pause was resumed
+			ch.ScheduleText = k.View(current).Text
+		} else if jobs == nil && (view.Kind == api.KindCalendar || view.Kind == api.KindPause) {
+			if jobs, err = p.opts.Agenda.Jobs(c, k); err != nil {
+				return nil, err
+			}
+		}
+		switch {
+		case ch.Action == api.ActionNone:
+		case view.Kind == api.KindCalendar:
+			ch.Moves, ch.AllMoves = agenda.Moves(c.Context(), jobs, view.Name, after.Config.Calendars)
+			ch.Warnings = append(ch.Warnings, agenda.RepeatWarnings(ch.Moves)...)
+		case view.Window != nil:
+			pause := wire.ToPause(named)
+			coversMember := slices.ContainsFunc(c.Members(), func(m api.Member) bool { return pause.CoversMember(m.Tags) })
+			if !pause.CoversAllJobs() && !coversMember && !agenda.CoversAny(pause, jobs) && !coversListed(pause) { // probably a typo
+				ch.Warnings = append(ch.Warnings, "pause: no enabled job or member matches: "+pause.DescribeCovered())
+			}
+			ch.Warnings = append(ch.Warnings, agenda.LossWarnings(jobs, pause, after.Config)...)
+			ch.Held = agenda.HeldBy(c.Context(), jobs, pause, view.Window.From, cmp.Or(view.Window.Until, time.Now()))
+		}
+		changes = append(changes, NamedChange{ch, named})
+	}
+	slices.SortStableFunc(changes, func(x, y NamedChange) int {
+		return slices.Index(api.NamedKinds, x.Kind) - slices.Index(api.NamedKinds, y.Kind)
+	})
+	return changes, nil
+}

@@ -1,0 +1,156 @@
+package plan
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Report receives the results of a restore as they come.
+type Report interface {
+	// Written reports a job that now is as in the file.
+	Written(job string, warnings []string)
+
+	// Failed reports a job that is not. It may have no name: then job describes it.
+	Failed(job string, err error)
+
+	// Flush is called after each batch of writes.
+	Flush()
+}
+
+// Restore writes the jobs of a JSON array from Dkron or Orrery, parents first. Jobs keep their counters, and their version
+// if nothing changes. One job's failure does not affect the others. The error is that of the file, unless the request has
+// ended; then no job was written, although some may have been reported.
+func Restore(c *gateway.Client, k gateway.Catalog, file []byte, report Report) error {
+	r := restorer{client: c, catalog: k, report: report}
+	if err := definition.EachElement(file, r.add); err != nil {
+		return err
+	}
+	r.write()
+	return nil
+}
+
+// restorer is the state of a restore.
+type restorer struct {
+	client  *gateway.Client
+	catalog gateway.Catalog
+	report  Report
+
+	wanted  jobSet[json.RawMessage]
+	tallies bool // some job has counters
+}
+
+// add checks one job of the file.
+func (r *restorer) add(i int, element json.RawMessage) error {
+	if err := r.client.Err(); err != nil {
+		return err
+	} else if i+r.wanted.needs >= maxJobs {
+		return tooManyJobs()
+	}
+	ch, err := r.decode(element)
+	if err != nil {
+		r.report.Failed(cmp.Or(ch.name, fmt.Sprintf("number %d", i+1)), err)
+		return nil
+	}
+	twice := r.wanted.byName[ch.name] != nil
+	if _, err := r.wanted.add(ch.job, i+1, element); err != nil {
+		return err
+	}
+	if r.client.Warn(ch.name, ch.warnings...); twice {
+		r.report.Failed(ch.name, errors.New("the file contains this job twice: the later one is used"))
+	}
+	r.tallies = r.tallies || ch.tally != nil
+	return nil
+}
+
+// decode decodes one job of the file. Even with an error it returns the name, if there is one.
+func (r *restorer) decode(element json.RawMessage) (change, error) {
+	if err := definition.CheckSize(element); err != nil {
+		return change{}, err
+	}
+	var j api.Job
+	unknown, err := definition.Decode(element, &j)
+	if err != nil {
+		var named struct{ Name string }
+		_ = json.Unmarshal(element, &named) // err describes the mistake
+		return change{name: named.Name}, err
+	}
+	job, notes, err := validateImported(r.client, &j, r.catalog.Config)
+	if err != nil {
+		return change{name: j.Name}, err
+	}
+	keepEmptyConcurrency(element, &job)
+	return change{name: job.Name, action: api.ActionUpdate, job: job, tally: tallyOf(&j), warnings: append(notes, ignored(unknown)...)}, nil
+}
+
+// validateImported is validateJob for a job from another scheduler. It also accepts unknown executors: the job waits for a
+// member that offers one.
+func validateImported(c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig) (orrery.Job, []string, error) {
+	job, notes, err := validateJob(c, j, cfg)
+	if _, ours := orrery.ExecutorOptions(j.Executor); err == nil || ours {
+		return job, notes, err
+	}
+	job, err = j.ToDomain(cfg)
+	return job, []string{"no member offers executor " + job.Executor + ": the job will wait for one"}, err
+}
+
+// write writes all jobs that differ from the current ones. Without a leader it gives up early. Counters are dropped, with
+// a warning, if the state cannot store them: while a server is down or runs an older release.
+func (r *restorer) write() {
+	c, features := r.client, gateway.Features{Tally: r.tallies}
+	dropTallies := r.tallies && !c.Await(features).Supports(features)
+	var current map[string]*existingJob // none if they cannot be read: the writes report the error
+	if _, err := c.LatestSettings(); err == nil {
+		current, _ = existingJobs(c)
+	}
+	all := inOrder(r.wanted.byName)
+	r.wanted.byName = nil
+	var unavailable error
+	decode := func(some []*compactJob[json.RawMessage]) (changes []change) {
+		for _, j := range some {
+			ch, err := r.compare(j, current[j.name].view())
+			if err != nil {
+				r.report.Failed(j.name, err)
+				continue
+			}
+			if dropTallies && ch.tally != nil {
+				ch.tally, ch.warnings = nil, append(ch.warnings, "counters dropped: they require all servers to be up and on this release")
+			}
+			ch.refusal = unavailable
+			changes = append(changes, ch)
+		}
+		return changes
+	}
+	_ = writeEach(c, all, decode, func(outcomes []outcome) { // if the request ends, nobody reads the report
+		for _, o := range outcomes {
+			if o.err != nil {
+				r.report.Failed(o.name, o.err)
+			} else {
+				r.report.Written(o.name, o.warnings)
+			}
+		}
+		if n := len(outcomes); n > 0 && orrery.CodeOf(outcomes[n-1].err) == orrery.Unavailable {
+			unavailable = outcomes[n-1].err
+		}
+		r.report.Flush()
+	})
+}
+
+// compare returns the change of a job, which replaces any version. current is nil if the job is new.
+func (r *restorer) compare(j *compactJob[json.RawMessage], current *orrerypb.JobView) (change, error) {
+	ch, err := r.decode(j.source)
+	if err == nil && r.catalog.Scoped {
+		err = assignScope(&ch.job, current, "", r.client.Caller().Rights)
+	}
+	if err == nil && !compare(current, ch.job, r.catalog.Config, true).writes() && r.client.SeesSecrets(ch.job.Scope()) {
+		ch.action = api.ActionNone
+	}
+	return ch, err
+}

@@ -1,0 +1,178 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// validateJob converts a job and checks it against the cluster. It returns warnings about valid but probably
+// unintended settings, and an error if the job can never work.
+func validateJob(c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job, warnings []string, err error) {
+	if job, err = j.ToDomain(cfg); err != nil {
+		if job, warnings, err = validateAsEdit(c, j, job, cfg, err); err != nil {
+			return job, nil, err
+		}
+	}
+	offered, err := checkExecutor(c, job.Executor)
+	if err := cmp.Or(cfg.Calendars.Check(job.Days), err); err != nil {
+		return job, nil, err
+	}
+	if !offered && !job.Elsewhere() {
+		warnings = append(warnings, "no alive member offers executor "+job.Executor+": the job will wait for one")
+	}
+	if why := shortfall(c, job, cfg); why != "" {
+		warnings = append(warnings, "waits: "+why)
+	}
+	warnings = append(warnings, missingSecrets(c, job)...)
+	return job, append(warnings, j.Warnings(job, cfg, time.Now())...), nil
+}
+
+// validateAsEdit accepts a rejected job, with a warning, if its stored version has the same invalid values.
+func validateAsEdit(c *gateway.Client, j *api.Job, rejected orrery.Job, cfg orrery.ClusterConfig, rejection error) (job orrery.Job, warnings []string, err error) {
+	if _, err := j.ToDomainAsEdit(rejected, cfg); err != nil {
+		return job, nil, rejection // no stored version could make it valid, so none is read
+	}
+	view, err := c.AsMember().PeekJob(j.Name)
+	if err != nil {
+		return job, nil, rejection
+	}
+	if job, err = j.ToDomainAsEdit(gateway.DefinitionOf(view), cfg); err != nil {
+		return job, nil, err
+	}
+	return job, []string{"unchanged, but no longer valid in new jobs: " + rejection.Error()}, nil
+}
+
+// problemsOf returns all errors of a job that was rejected with err.
+func problemsOf(c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig, err error) []error {
+	all := j.Problems(cfg)
+	if len(all) == 0 {
+		return []error{err} // only the cluster can detect it
+	}
+	if j.Executor != "" {
+		if _, err := checkExecutor(c, j.Executor); err != nil {
+			all = append(all, err)
+		}
+	}
+	return all
+}
+
+// shortfall returns why no alive member matches the job's tags, or "" if one does. checkExecutor covers
+// missing executors.
+func shortfall(c *gateway.Client, job orrery.Job, cfg orrery.ClusterConfig) string {
+	if len(job.Tags) == 0 {
+		return ""
+	}
+	p, members := job.Placement(cfg), c.Candidates()
+	p.Uses = nil // see useWarnings
+	if !slices.ContainsFunc(members, func(m orrery.Candidate) bool { return slices.Contains(m.Executors, p.Executor) }) {
+		p.Executor = ""
+	}
+	return p.Shortfall(members)
+}
+
+// checkExecutor reports whether an alive member offers an executor. An executor that no member offers is an
+// error, unless it is built in.
+func checkExecutor(c *gateway.Client, name string) (offered bool, err error) {
+	var known []string
+	for _, set := range orrery.ExecutorSets() {
+		known = append(known, set.Name)
+	}
+	for _, m := range c.Members() {
+		if m.Status != api.MemberAlive {
+			continue
+		}
+		if slices.Contains(m.Executors, name) {
+			return true, nil
+		}
+		known = append(known, m.Executors...)
+	}
+	if slices.Contains(known, name) {
+		return false, nil
+	}
+	slices.Sort(known)
+	known = slices.Compact(known)
+	if near := orrery.Nearest(name, known); near != "" {
+		return false, orrery.Invalidf("executor %q: no member offers it; did you mean %s?", name, near)
+	}
+	return false, orrery.Invalidf("executor %q: no member offers it: expected %s", name, strings.Join(known, ", "))
+}
+
+// useWarnings reports what a job uses that the cluster lacks.
+func useWarnings(k gateway.Catalog, job orrery.Job) (all []string) {
+	for _, name := range slices.Sorted(maps.Keys(job.Uses)) {
+		capacity, ofCluster := k.Capacities[name]
+		switch near := orrery.Nearest(name, k.Resources()); {
+		case ofCluster && job.Uses[name] > capacity:
+			all = append(all, fmt.Sprintf("uses.%s: %d is more than its capacity, %d", name, job.Uses[name], capacity))
+		case ofCluster && job.Placement(k.Config).Targets == orrery.TargetsAll:
+			all = append(all, api.SharedUseWarning(name))
+		case ofCluster || orrery.BuiltinResource(name):
+		case near != "":
+			all = append(all, fmt.Sprintf("uses.%s: no such resource, so the job waits for a member that has it; did you mean %s?", name, near))
+		default:
+			all = append(all, fmt.Sprintf("uses.%s: no such resource, so the job waits for a member that has it; for a lock, define resource: %[1]s", name))
+		}
+	}
+	return all
+}
+
+// missingSecrets warns about secrets that a job refers to but that are not set. They may be set later, but
+// until then its runs fail.
+func missingSecrets(c *gateway.Client, job orrery.Job) (warnings []string) {
+	names := job.SecretNames()
+	if len(names) == 0 {
+		return nil
+	}
+	known, err := c.AsMember().Secrets(names...)
+	if err != nil {
+		return nil // the write reports the error
+	}
+	for _, name := range names {
+		if !slices.ContainsFunc(known, func(s *orrerypb.SecretView) bool { return s.GetName() == name }) {
+			warnings = append(warnings, "secret "+name+" is not set, so runs will fail: set it with orrery secret set "+name)
+		}
+	}
+	return warnings
+}
+
+// checkSecrets rejects a list with jobs that refer to secrets that the caller may not use. The state checks this
+// again. Callers without the role write are exempt: they only plan the list.
+func checkSecrets(c *gateway.Client, changes []change) error {
+	jobs := map[string][]change{}
+	for _, ch := range changes {
+		if !ch.writes() {
+			continue
+		}
+		for _, name := range ch.job.SecretNames() {
+			jobs[name] = append(jobs[name], ch)
+		}
+	}
+	if len(jobs) == 0 || !c.Caller().MayWrite() || c.Caller().IsAdmin() {
+		return nil
+	}
+	secrets, err := c.Secrets(slices.Sorted(maps.Keys(jobs))...)
+	if err != nil {
+		return err
+	}
+	var invalid []api.Mistake
+	for _, secret := range secrets {
+		for _, ch := range jobs[secret.GetName()] {
+			if secret.GetAdmin() {
+				invalid = append(invalid, ch.source.Mistake(ch.name, orrery.Invalidf("secret %q is reserved for jobs written by admins: %s", secret.GetName(), c.Caller().Describe())))
+			}
+		}
+	}
+	if len(invalid) > 0 {
+		return invalidJobs(invalid)
+	}
+	return nil
+}

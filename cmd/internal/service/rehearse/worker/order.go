@@ -1,0 +1,213 @@
+package worker
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// maxSpan is the longest period of a rehearsal.
+const maxSpan = 7 * 24 * time.Hour
+
+// Request is a caller's question about a day of the cluster.
+type Request struct {
+	From, To time.Time     // zero: the next midnight or, with Score, the last but one; and one day later
+	Timezone string        // of the summary and of Faults; "": the cluster's
+	Takes    time.Duration // assumed for jobs that have never run; 0: [rehearse.DefaultDuration]
+	Members  []api.Member
+
+	// What differs from today.
+	Jobs    []plan.Edit
+	Named   []api.Named
+	Without []string // members
+	Faults  []string // see [rehearse.Rehearsal.ReadFaults]
+
+	Score   bool     // compare a past day with the history
+	Suggest bool     // search for better start times
+	Moves   []string // with Suggest: the maximum delay of some jobs, such as backup-*=2h
+}
+
+// NewOrder builds the input of a rehearsal from a request and the state. The jobs that the caller may not see are part
+// of it, as load.
+func NewOrder(c *gateway.Client, r Request) (order Order, err error) {
+	stored, err := rehearse.Load(c.AsMember())
+	if err != nil {
+		return order, err
+	}
+	day := stored.Day
+	day.Members, day.Late = rehearse.MembersOf(r.Members), time.Minute
+	order.Zone, order.Suggest = cmp.Or(r.Timezone, day.Config.Zone, "UTC"), r.Suggest
+	if day.From, day.To, err = r.period(order.Zone); err != nil {
+		return order, err
+	}
+	r.Named = slices.DeleteFunc(r.Named, func(n api.Named) bool { return n.Kind() == api.KindScope && !c.Sees(n.Name()) }) // an error would name its jobs
+	if err := r.check(c, stored.Views); err != nil {
+		return order, err
+	}
+	if r.Score {
+		day.Jobs, order.Past, err = readPast(c, stored, day.From)
+	} else {
+		day.Jobs, err = stored.Jobs(day.To)
+	}
+	takes := cmp.Or(r.Takes, rehearse.DefaultDuration)
+	for i := range day.Jobs {
+		day.Jobs[i].Takes, day.Jobs[i].Load = takes, !c.Sees(day.Jobs[i].Scope())
+	}
+	if order.Day = day; err != nil || r.Score {
+		return order, err
+	}
+	if order.Day, err = day.Define(r.Named); err != nil {
+		return order, err
+	}
+	if order.Day.Jobs = edited(day.Jobs, r.Jobs, takes); r.Suggest {
+		return order, allowMoves(order.Day.Jobs, r.Moves)
+	}
+	return order, r.disturb(&order, day)
+}
+
+// check rejects contradictions, and jobs that would replace those of other scopes.
+func (r Request) check(c *gateway.Client, stored []*orrerypb.JobView) error {
+	for _, v := range stored {
+		if name := v.GetState().GetName(); !c.Sees(gateway.ScopeOf(v)) && slices.ContainsFunc(r.Jobs, func(e plan.Edit) bool { return e.Job.Name == name }) {
+			return orrery.Errorf(orrery.Conflict, "job %q: the name is taken, by one of another scope; choose another", name)
+		}
+	}
+	switch differs := len(r.Jobs)+len(r.Named)+len(r.Without) > 0 || cmp.Or(r.Faults...) != ""; {
+	case r.Suggest && (differs || r.Score):
+		return orrery.Invalidf("suggest: cannot be combined with other changes")
+	case !r.Suggest && cmp.Or(r.Moves...) != "":
+		return orrery.Invalidf("move: requires suggest")
+	case r.Score && differs:
+		return orrery.Invalidf("score: cannot be combined with changes, because the day has passed")
+	}
+	return nil
+}
+
+// disturb removes members from the day of an order and adds faults. If that day differs from today's, the order compares
+// the two.
+func (r Request) disturb(order *Order, today rehearse.Rehearsal) (err error) {
+	for _, member := range r.Without {
+		if order.Day, err = order.Day.Without(member); err != nil {
+			return orrery.Invalidf("without: %v", err)
+		}
+	}
+	if order.Day.Faults, err = order.Day.ReadFaults(r.Faults); err != nil {
+		return orrery.Invalidf("fault %v", err)
+	}
+	planned := len(r.Without)+len(r.Named) > 0 || slices.ContainsFunc(r.Jobs, func(e plan.Edit) bool { return e.Action != api.ActionNone })
+	if planned { // faults apply to both days, so that only the change is compared
+		today.Faults = order.Day.Faults
+	}
+	if planned || len(order.Day.Faults) > 0 {
+		order.Before = &today
+	}
+	return nil
+}
+
+// maxScored is how many executions are read for a score, the latest first.
+const maxScored = 50_000
+
+// readPast returns the jobs as they were at a time, and the runs since then that the caller may see.
+func readPast(c *gateway.Client, stored *rehearse.Stored, from time.Time) ([]rehearse.Job, []rehearse.Past, error) {
+	records, _, err := c.Executions(&orrerypb.ListExecutionsRequest{FromNs: wire.Nanos(from)}, gateway.Range{End: maxScored})
+	if err != nil {
+		return nil, nil, err
+	}
+	history := rehearse.HistoryOf(records)
+	jobs, err := stored.JobsAt(from, history)
+	return jobs, api.NotNull(history.Past), err
+}
+
+// edited returns the jobs after edits. A changed job keeps its duration, and a new one gets takes.
+func edited(jobs []rehearse.Job, edits []plan.Edit, takes time.Duration) (all []rehearse.Job) {
+	byName := make(map[string]plan.Edit, len(edits))
+	for _, e := range edits {
+		byName[e.Job.Name] = e
+	}
+	for _, j := range jobs {
+		e, changes := byName[j.Name]
+		delete(byName, j.Name)
+		switch {
+		case e.Action == api.ActionDelete:
+			continue
+		case changes:
+			j.Job = e.Job
+		}
+		all = append(all, j)
+	}
+	for _, e := range edits {
+		if _, isNew := byName[e.Job.Name]; isNew {
+			all = append(all, rehearse.Job{Job: e.Job, Takes: takes})
+		}
+	}
+	return all
+}
+
+// allowMoves sets the maximum delay of each job: from its metadata, or else from the last of the moves that matches
+// its name.
+func allowMoves(jobs []rehearse.Job, moves []string) error {
+	for _, move := range moves {
+		pattern, text, named := strings.Cut(move, "=")
+		if !named {
+			pattern, text = "*", move
+		}
+		later, err := orrery.ParseDuration(text)
+		if _, wrong := path.Match(pattern, ""); err != nil || wrong != nil || later < time.Minute {
+			return orrery.Invalidf("move %q: expected names and a duration of at least a minute, such as backup-*=2h", move)
+		}
+		for i := range jobs {
+			if matches, _ := path.Match(pattern, jobs[i].Name); matches {
+				jobs[i].Later = later
+			}
+		}
+	}
+	for i := range jobs {
+		if jobs[i].Load {
+			jobs[i].Later = 0
+		} else if err := jobs[i].ReadLater(); err != nil {
+			return err
+		}
+	}
+	if !slices.ContainsFunc(jobs, func(j rehearse.Job) bool { return j.Later > 0 }) {
+		return orrery.Invalidf("no job may be moved: expected names that match a job, or %s: 1h in the metadata of jobs", rehearse.MoveKey)
+	}
+	return nil
+}
+
+// period returns the period to rehearse: by default tomorrow or, with score, yesterday.
+func (r Request) period(name string) (from, to time.Time, err error) {
+	zone, err := orrery.LoadZone(name)
+	if err != nil {
+		return from, to, orrery.Invalidf("timezone %v", err)
+	}
+	now := time.Now().In(zone)
+	days := 1
+	if r.Score {
+		days = -1
+	}
+	from = time.Date(now.Year(), now.Month(), now.Day()+days, 0, 0, 0, 0, zone)
+	if !r.From.IsZero() {
+		from = r.From.In(zone).Truncate(time.Minute)
+	}
+	to = from.AddDate(0, 0, 1)
+	if !r.To.IsZero() {
+		to = r.To.In(zone)
+	}
+	if r.Score && to.After(now) {
+		to = now
+	}
+	if length := to.Sub(from); length < time.Minute || length > maxSpan {
+		return from, to, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later", to.Format(time.RFC3339), from.Format(time.RFC3339), maxSpan/(24*time.Hour))
+	}
+	return from, to, nil
+}

@@ -1,0 +1,241 @@
+package runs
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// StartBackfill runs the due times of past dates or, with dryRun, only counts them.
+func StartBackfill(c *gateway.Client, b api.Backfill, dryRun bool) (jobs []api.BackfillJob, err error) {
+	request, planned, err := planBackfill(c, b)
+	var done gateway.Written
+	if !dryRun {
+		done, err = c.Unless(err).StartBackfill(request)
+	}
+	if err != nil {
+		return nil, err
+	}
+	id := api.FormatID(done.GetExecution())
+	if b.Failed && planned != nil {
+		b.From, b.To = orrery.Date(request.FromDate).String(), orrery.Date(request.ToDate).String()
+	}
+	for _, j := range planned.GetJobs() {
+		jobs = append(jobs, api.BackfillJob{
+			Job: j.GetJob(), ID: id, From: b.From, To: b.To, Total: len(j.DueNs), Waiting: len(j.DueNs),
+			First: wire.Time(slices.Min(j.DueNs)), Last: wire.Time(slices.Max(j.DueNs)),
+		})
+	}
+	if planned == nil { // a retry whose jobs no longer allow it
+		for _, name := range b.Jobs {
+			jobs = append(jobs, api.BackfillJob{Job: name, ID: id, From: b.From, To: b.To})
+		}
+	}
+	return jobs, nil
+}
+
+// planBackfill checks a backfill against its jobs, and returns its request and what it would run.
+func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillRequest, *orrerypb.StartBackfill, error) {
+	switch {
+	case len(b.Jobs) == 0 || len(b.Jobs) > orrery.MaxFires:
+		return nil, nil, orrery.Invalidf("jobs: %d names: expected 1 to %d", len(b.Jobs), orrery.MaxFires)
+	case b.Parallel < 0 || b.Parallel > orrery.MaxFires:
+		return nil, nil, orrery.Invalidf("parallel %d: expected 1 to %d", b.Parallel, orrery.MaxFires)
+	}
+	request := &orrerypb.StartBackfillRequest{Names: b.Jobs, Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst, StopOnFailure: b.StopOnFailure}
+	k, err := c.LatestCatalog()
+	switch {
+	case err != nil:
+	case !k.KnowsHolds() && (b.Failed || b.StopOnFailure || b.Dates != nil): // an older leader would ignore them
+		err = gateway.ErrOlderRelease
+	case b.Failed:
+		err = chooseFailedDates(c, b, request)
+	default:
+		err = chooseDates(b, request)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	former := request.Values
+	var definitions []*store.Definition
+	all, values := orrery.Params{}, map[string]string{}
+	for name, value := range b.Params {
+		values[name] = string(value)
+	}
+	for _, name := range b.Jobs {
+		view, err := c.Job(name)
+		if err != nil {
+			return nil, nil, err
+		}
+		def, own := store.Define(view.GetRecord(), k.Config), maps.Clone(values)
+		if err := checkRoot(c, def); err != nil {
+			return nil, nil, err
+		}
+		maps.DeleteFunc(own, func(name, _ string) bool { _, declared := def.Job.Params[name]; return !declared })
+		if err := def.Job.Params.Check(orrery.Given{Values: own}); err != nil && former == nil { // once sealed, they cannot be checked
+			return nil, nil, orrery.Invalidf("job %q: %v", name, err)
+		}
+		for name, p := range def.Job.Params {
+			all[name] = orrery.Param{Secret: p.Secret || all[name].Secret, Default: new("")}
+		}
+		definitions = append(definitions, def)
+	}
+	if former != nil { // it may have values for jobs that are not repeated
+		given := orrery.Given{Values: maps.Clone(former.GetPlain()), Sealed: maps.Clone(former.GetSealed())}
+		maps.DeleteFunc(given.Values, func(name, _ string) bool { return all[name].Default == nil })
+		maps.DeleteFunc(given.Sealed, func(name string, _ []byte) bool { return all[name].Default == nil })
+		request.Values = wire.FromGiven(given)
+	} else if request.Values, err = c.Seal(all, values); err != nil {
+		return nil, nil, err
+	}
+	plan, err := store.PlanBackfill(definitions, request, time.Now())
+	return request, plan, err
+}
+
+// chooseDates sets the dates that a backfill names.
+func chooseDates(b api.Backfill, request *orrerypb.StartBackfillRequest) (err error) {
+	from, errFrom := parseDate("from", b.From)
+	to, errTo := parseDate("to", b.To)
+	if err := cmp.Or(errFrom, errTo); err != nil {
+		return err
+	}
+	if len(b.Dates) > orrery.MaxFires {
+		return orrery.Invalidf("dates: %d dates: expected at most %d", len(b.Dates), orrery.MaxFires)
+	}
+	for _, text := range b.Dates {
+		date, err := parseDate("dates", text)
+		if err != nil {
+			return err
+		}
+		if date < from || date > to {
+			return orrery.Invalidf("dates: %s: expected a date from %s to %s", text, b.From, b.To)
+		}
+		request.Dates = append(request.Dates, date)
+	}
+	request.FromDate, request.ToDate, request.Dates = from, to, ascending(request.Dates)
+	return nil
+}
+
+// chooseFailedDates sets the dates that did not succeed in the latest backfill of the first job and, unless b has values,
+// those of that backfill.
+func chooseFailedDates(c *gateway.Client, b api.Backfill, request *orrerypb.StartBackfillRequest) error {
+	if b.From != "" || b.To != "" || b.Dates != nil {
+		return orrery.Invalidf("failed chooses the dates itself: expected no from, to or dates")
+	}
+	if _, err := c.Job(b.Jobs[0]); err != nil {
+		return err
+	}
+	all, err := c.AsMember().Linearizable().Backfills(b.Jobs[0]) // a team's view lacks the values
+	switch {
+	case err != nil:
+		return err
+	case len(all) == 0:
+		return orrery.Errorf(orrery.Conflict, "job %q has had no backfill, or it is no longer kept", b.Jobs[0])
+	case all[0].GetOpen() > 0:
+		return orrery.Errorf(orrery.Conflict, "backfill %d has not ended: wait for it, or cancel it", all[0].GetId())
+	}
+	for _, part := range all[0].GetJobs() {
+		if c.SeesJob(part.GetName()) {
+			request.Dates = append(request.Dates, part.GetFailedDates()...)
+		}
+	}
+	if request.Dates = ascending(request.Dates); len(request.Dates) == 0 {
+		return orrery.Errorf(orrery.Conflict, "backfill %d has no dates that did not succeed", all[0].GetId())
+	}
+	if request.FromDate, request.ToDate = slices.Min(request.Dates), slices.Max(request.Dates); len(b.Params) == 0 {
+		request.Values = all[0].GetRequest().GetValues()
+	}
+	return nil
+}
+
+func ascending(dates []int32) []int32 { return slices.Compact(slices.Sorted(slices.Values(dates))) }
+
+// checkRoot refuses a job that only runs after others, and names the first job of its chain.
+func checkRoot(c *gateway.Client, def *store.Definition) error {
+	root := def.Job
+	for root.Schedule == "" || root.Schedule == "@manually" {
+		if len(root.Needs) == 0 {
+			break
+		}
+		view, err := c.PeekJob(root.Needs[0].Job)
+		if err != nil { // it may be another team's
+			root = orrery.Job{Name: root.Needs[0].Job}
+			break
+		}
+		root = gateway.DefinitionOf(view)
+	}
+	if root.Name == def.Job.Name {
+		return nil
+	}
+	return orrery.Invalidf("backfill of %q: it has no due times, and runs after %s: backfill %[2]s, and %[1]s follows", def.Job.Name, root.Name)
+}
+
+// backfillsOf returns the backfills of a job that are in progress, oldest first, or else its latest one.
+func backfillsOf(c *gateway.Client, job string) (open []*orrerypb.BackfillRecord, err error) {
+	all, err := c.Backfills(job)
+	for _, b := range slices.Backward(all) {
+		if b.GetOpen() > 0 {
+			open = append(open, b)
+		}
+	}
+	if open == nil {
+		return all[:min(len(all), 1)], err
+	}
+	return open, err
+}
+
+// Backfill returns the progress of a job's latest backfill among those in progress, or else among all.
+func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
+	p.Job = job
+	if _, err := c.Job(p.Job); err != nil {
+		return p, err
+	}
+	all, err := backfillsOf(c, p.Job)
+	if len(all) == 0 {
+		return p, err
+	}
+	b := all[len(all)-1]
+	p.ID, p.From, p.To = api.FormatID(b.GetId()), orrery.Date(b.GetRequest().GetFromDate()).String(), orrery.Date(b.GetRequest().GetToDate()).String()
+	p.Open = b.GetOpen() > 0
+	for _, j := range b.GetJobs() {
+		if p.Jobs = append(p.Jobs, j.GetName()); j.GetName() != p.Job {
+			continue
+		}
+		p.Total, p.Succeeded, p.Failed, p.Cancelled = int(j.Total), int(j.Succeeded), int(j.Failed), int(j.Cancelled+j.Skipped)
+		for _, date := range j.GetFailedDates() {
+			p.FailedDates = append(p.FailedDates, orrery.Date(date).String())
+		}
+	}
+	left := p.Total - p.Succeeded - p.Failed - p.Cancelled
+	open, _, err := c.Executions(&orrerypb.ListExecutionsRequest{Job: p.Job, Open: true}, gateway.All)
+	for _, x := range open {
+		if x.GetBackfill() == b.GetId() && orrery.State(x.GetState()) != orrery.StateQueued {
+			p.Running = min(p.Running+1, left) // the executions may be newer than the counts
+		}
+	}
+	p.Waiting = left - p.Running
+	return p, err
+}
+
+// CancelBackfill cancels the backfills of a job, with the waiting runs of the other jobs in them and, with running, all.
+func CancelBackfill(c *gateway.Client, job string, running bool) (api.BackfillJob, error) {
+	c = c.Linearizable() // another member may have started one just now
+	all, err := backfillsOf(c, job)
+	for _, b := range all {
+		if err == nil && b.GetOpen() > 0 {
+			err = c.CancelBackfill(b.GetId(), running)
+		}
+	}
+	if err != nil {
+		return api.BackfillJob{}, err
+	}
+	return Backfill(c, job)
+}

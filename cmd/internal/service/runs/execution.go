@@ -1,0 +1,168 @@
+package runs
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Find returns an execution of a job, and the number of the part that id names. The error is NotFound if the job has none
+// with that id, even if the id is malformed, as those of Dkron are.
+func Find(c *gateway.Client, job, id string) (*orrerypb.ExecutionRecord, int, error) {
+	unknown := orrery.Errorf(orrery.NotFound, "job %q has no execution %s", job, id)
+	execution, part, err := api.ParseExecutionID(id)
+	if err != nil {
+		return nil, 0, unknown
+	}
+	record, err := c.Execution(execution)
+	if err != nil {
+		return nil, 0, err
+	}
+	if record.GetJobName() != job || part > 0 && part >= len(record.GetSlots()) {
+		return nil, 0, unknown
+	}
+	return record, part, nil
+}
+
+// Parts returns all parts of an execution with their details or, if id names a part, that one.
+func Parts(c *gateway.Client, id string) ([]api.Execution, error) {
+	execution, part, err := api.ParseExecutionID(id)
+	if err != nil {
+		return nil, err
+	}
+	record, err := c.Execution(execution)
+	if err != nil {
+		return nil, err
+	}
+	parts, err := Describe(c, record)
+	switch {
+	case err != nil || !namesPart(id):
+		return parts, err
+	case part >= len(parts):
+		return nil, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0", execution, part, len(parts))
+	}
+	return parts[part : part+1], nil
+}
+
+func namesPart(id string) bool { return strings.Contains(id, ".") }
+
+// Describe returns the parts of an execution with what lists omit: its children and its values.
+func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord) ([]api.Execution, error) {
+	parts := api.FromExecution(record)
+	explain.AddWaits(c, []*orrerypb.ExecutionRecord{record}, parts)
+	stored, err := c.Values(record.GetId())
+	if err != nil {
+		return nil, err
+	}
+	children, values := childrenOf(c, record), api.FromValues(stored)
+	for i := range parts {
+		parts[i].Children, parts[i].Values = children, values
+	}
+	return parts, nil
+}
+
+const (
+	maxDependentsSearched = 20  // maximum number of dependent jobs to search for child executions
+	maxChildrenSearched   = 100 // maximum number of executions to search in each; covers a minute of a job that runs every second
+)
+
+// childrenOf returns the executions triggered by x that are still in the history.
+func childrenOf(c *gateway.Client, x *orrerypb.ExecutionRecord) (children []api.Child) {
+	if orrery.State(x.GetState()) != orrery.StateClosed {
+		return nil
+	}
+	view, err := c.PeekJob(x.GetJobName())
+	if err != nil {
+		return nil // it was deleted
+	}
+	since := x.GetClosedNs() - int64(time.Minute) // the timestamps may be from different leaders
+	dependents := view.GetDependents()
+	for _, job := range dependents[:min(maxDependentsSearched, len(dependents))] {
+		found, _, err := c.FirstExecutions(&orrerypb.ListExecutionsRequest{Job: job, FromNs: since, Ascending: true, Limit: maxChildrenSearched})
+		if err != nil {
+			continue // children are optional
+		}
+		for _, child := range found {
+			if slices.ContainsFunc(child.GetParents(), func(p *orrerypb.Parent) bool { return p.GetExecution() == x.GetId() }) {
+				children = append(children, api.Child{JobName: job, Execution: strconv.FormatUint(child.GetId(), 10)})
+			}
+		}
+	}
+	return children
+}
+
+// Cancel cancels an execution of a job on all its members, and returns the part that id names.
+func Cancel(c *gateway.Client, job, id string) (api.Execution, error) {
+	record, part, err := Find(c, job, id)
+	if c.MayBeRetry(err) {
+		record, err = cancelledEarlier(c, job, id, err)
+	}
+	if err == nil {
+		err = c.Cancel(record.GetId())
+	}
+	if err != nil {
+		return api.Execution{}, err
+	}
+	if again, err := c.PeekExecution(record.GetId()); err == nil {
+		record = again
+	}
+	all := api.FromExecution(record)
+	return all[min(part, len(all)-1)], nil
+}
+
+// cancelledEarlier returns a placeholder for an execution that an earlier try cancelled and that has since left the
+// history. It returns err if the execution exists but belongs to another job.
+func cancelledEarlier(c *gateway.Client, job, id string, err error) (*orrerypb.ExecutionRecord, error) {
+	execution, _, invalid := api.ParseExecutionID(id)
+	if invalid != nil {
+		return nil, err
+	}
+	if _, gone := c.Execution(execution); orrery.CodeOf(gone) != orrery.NotFound {
+		return nil, err
+	}
+	return &orrerypb.ExecutionRecord{
+		Id: uint64(execution), JobName: job, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeCancelled),
+	}, nil
+}
+
+// Release lets an execution start that waits for other jobs, a pause or its job to be enabled, and returns its parts.
+func Release(c *gateway.Client, id string) ([]api.Execution, error) {
+	execution, _, err := api.ParseExecutionID(id)
+	if err == nil {
+		err = c.Release(uint64(execution))
+	}
+	if err != nil {
+		return nil, err
+	}
+	record, err := c.PeekExecution(uint64(execution))
+	if orrery.CodeOf(err) == orrery.NotFound { // it has run, and left the history
+		return []api.Execution{}, nil
+	} else if err != nil {
+		return nil, orrery.Errorf(orrery.Unknown, "execution %d was released, but could not be read afterwards: %v", execution, err)
+	}
+	return api.FromExecution(record), nil
+}
+
+// Stats returns the outcomes of the latest days, including those without executions.
+func Stats(c *gateway.Client, days int) (api.Stats, error) {
+	stored, err := c.DayCounts()
+	counts := map[time.Time]*orrerypb.DayCount{}
+	for _, d := range stored {
+		counts[wire.Time(d.GetDayNs())] = d
+	}
+	stats := api.Stats{Stats: []api.DayCount{}}
+	today := time.Now().UTC().Truncate(24 * time.Hour)
+	for i := days - 1; i >= 0; i-- {
+		day := today.AddDate(0, 0, -i)
+		stats.Stats = append(stats.Stats, api.DayCount{Date: day, SuccessCount: counts[day].GetSucceeded(), FailedCount: counts[day].GetFailed()})
+	}
+	return stats, err
+}

@@ -1,0 +1,101 @@
+package runs
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Filter selects executions. The zero value selects those of all jobs that have started.
+type Filter struct {
+	Job      string    // "": all
+	From, To time.Time // of their creation; zero: no limit
+	Skipped  bool      // include skipped executions
+	Waiting  bool      // include those that have not started, or were cancelled before they did
+}
+
+func (f Filter) request() *orrerypb.ListExecutionsRequest {
+	return &orrerypb.ListExecutionsRequest{Job: f.Job, FromNs: wire.Nanos(f.From), ToNs: wire.Nanos(f.To)}
+}
+
+func (f Filter) hides(x api.Execution) bool {
+	if x.State == "skipped" {
+		return !f.Skipped
+	}
+	return len(x.Attempts) == 0 && !f.Waiting
+}
+
+// executionStates maps the names of states to outcomes; open executions have none.
+var executionStates = map[string]orrery.Outcome{
+	"queued": 0, "running": 0, "backoff": 0, "cancelling": 0, "succeeded": orrery.OutcomeSucceeded, "failed": orrery.OutcomeFailed,
+	"lost": orrery.OutcomeLost, "cancelled": orrery.OutcomeCancelled, "skipped": orrery.OutcomeSkipped,
+}
+
+// Page is a range of a sorted list.
+type Page struct {
+	Filter
+	gateway.Range
+	State     string // "": any
+	Sort      string // a field of [api.Execution]; "": id
+	Ascending bool
+}
+
+// List returns a page of executions, and the length of the whole list. Both count executions, but one that runs on
+// several members has several elements in the page.
+func List(c *gateway.Client, p Page) (all []api.Execution, total int, err error) {
+	req := p.request()
+	req.Sort, req.Ascending, req.Real = p.Sort, p.Ascending, !p.Skipped
+	if p.State != "" {
+		outcome, known := executionStates[p.State]
+		if !known {
+			return nil, 0, orrery.Invalidf("state %q: expected queued, running, backoff, cancelling, succeeded, failed, lost, cancelled or skipped", p.State)
+		}
+		req.Outcome, req.Open = uint32(outcome), outcome == orrery.OutcomeNone
+	}
+	storeFilters, read := !req.Open && p.Waiting, gateway.All
+	if storeFilters { // so it can also page the list
+		read = p.Range
+	}
+	records, total, err := c.Executions(req, read)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, r := range records {
+		parts := api.FromExecution(r)
+		if !req.Open || slices.ContainsFunc(parts, func(x api.Execution) bool { return x.State == p.State }) {
+			all = append(all, slices.DeleteFunc(parts, p.hides)...)
+		}
+	}
+	if read == gateway.All {
+		total = len(all)
+	}
+	if !storeFilters {
+		if p.Start > total {
+			return nil, 0, orrery.Invalidf("_start %d: expected at most %d, the number found", p.Start, total)
+		}
+		all = all[p.Start:min(p.End, total)]
+	}
+	explain.AddWaits(c, records, all)
+	return api.NotNull(all), total, nil
+}
+
+// Running returns the running executions, by start.
+func Running(c *gateway.Client) ([]api.Execution, error) {
+	records, _, err := c.Executions(&orrerypb.ListExecutionsRequest{Open: true}, gateway.All)
+	running := []api.Execution{}
+	for _, r := range records {
+		for _, x := range api.FromExecution(r) {
+			if !x.StartedAt.IsZero() && (x.State == "running" || x.State == "cancelling") {
+				running = append(running, x)
+			}
+		}
+	}
+	slices.SortStableFunc(running, func(x, y api.Execution) int { return x.StartedAt.Compare(y.StartedAt) })
+	return running, err
+}

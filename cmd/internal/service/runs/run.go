@@ -1,0 +1,98 @@
+package runs
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Values returns the values of parameters that a request has. It is only called if they are needed.
+type Values func() (map[string]string, error)
+
+// Request asks for a run of a job.
+type Request struct {
+	Job    string
+	Date   string // that the run is for; "": today, moved by for_date
+	Values Values // nil: none
+	Strict bool   // refuse values for a job without params, instead of ignoring them
+}
+
+// Start starts an execution. before is the job before that, since an ephemeral one may be gone afterwards.
+func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb.JobView, err error) {
+	read := c.JobForWrite
+	if r.Values != nil {
+		read = c.LatestJob
+	}
+	if before, err = read(r.Job); err != nil && !c.MayBeRetry(err) {
+		return done, nil, err
+	}
+	run := &orrerypb.RunRequest{Name: r.Job}
+	var invalid error
+	if r.Date != "" {
+		run.Date, invalid = parseDate("date", r.Date)
+	}
+	if params := wire.ToParams(before.GetRecord().GetJob().GetParams()); invalid == nil && before != nil && r.Values != nil && (len(params) > 0 || r.Strict) {
+		run.Values, invalid = seal(c, params, r.Values)
+	}
+	if done, err = c.Unless(invalid).Run(run); before == nil {
+		before = done.ViewOf(orrery.Job{Name: r.Job})
+	}
+	return done, before, err
+}
+
+func seal(c *gateway.Client, params orrery.Params, read Values) (*orrerypb.Values, error) {
+	values, err := read()
+	if err != nil {
+		return nil, err
+	}
+	return c.Seal(params, values)
+}
+
+// parseDate parses the value of a field or parameter.
+func parseDate(field, text string) (int32, error) {
+	date, err := orrery.ParseDate(text)
+	if err != nil {
+		return 0, orrery.Invalidf("%s %v", field, err)
+	}
+	return int32(date), nil
+}
+
+// Await waits at most d for an execution to end, and calls waiting at least once a second until then. It returns the
+// outcome, or none if the time is up or the execution has left the history.
+func Await(c *gateway.Client, id uint64, d time.Duration, waiting func()) (orrery.Outcome, error) {
+	end := time.Now().Add(d)
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		record, err := c.PeekExecution(id)
+		switch {
+		case orrery.CodeOf(err) == orrery.NotFound:
+			return orrery.OutcomeNone, nil
+		case err != nil:
+			return orrery.OutcomeNone, err
+		case orrery.State(record.GetState()) == orrery.StateClosed:
+			return orrery.Outcome(record.GetOutcome()), nil
+		case !time.Now().Before(end):
+			return orrery.OutcomeNone, nil
+		}
+		waiting()
+		if err := c.Sleep(min(pause, time.Until(end))); err != nil {
+			return orrery.OutcomeNone, orrery.Errorf(orrery.Unknown, "%v", err)
+		}
+	}
+}
+
+// RerunEarly repeats the runs of a job that came early because the cluster's time was ahead.
+func RerunEarly(c *gateway.Client, job string) (api.Rerun, error) {
+	done, err := c.RerunEarly(job)
+	if err != nil {
+		return api.Rerun{}, err
+	}
+	rerun := api.Rerun{Job: job, Backfill: api.FormatID(done.GetExecution())}
+	if view, err := c.PeekJob(job); err == nil { // it may have been deleted since
+		rerun.Next = api.FromViewRedacted(view).Next
+	}
+	return rerun, nil
+}

@@ -1,0 +1,125 @@
+package runs
+
+import (
+	"cmp"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// maxTestTime limits a test run whose browser tab was left open, or whose agent died.
+const maxTestTime = time.Hour
+
+// Test is one run of a job that is not saved. It runs on one member, outside the cluster's state.
+type Test struct {
+	Attempt *orrerypb.RunAttempt
+
+	job       orrery.Job
+	placement orrery.Placement
+}
+
+// NewTest checks that the caller may run a valid job with some values. k must be the latest catalog: it confines the run.
+func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[string]string) (*Test, error) {
+	job = job.WithDefaults(k.Config)
+	if err := cmp.Or(c.Caller().Rights.Check(orrery.RoleWrite, job.Scope()), k.CheckJob(job)); err != nil {
+		return nil, err
+	}
+	secrets, err := sealedSecrets(c, job, k.Scope(job.Scope()))
+	if err != nil {
+		return nil, err
+	}
+	resolved, _ := job.Params.Resolve(orrery.Given{Values: values}, orrery.Given{}, nil) // Seal reports the errors
+	maps.Copy(values, resolved.Given().Values)
+	params, err := c.Seal(job.Params, values)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(job.Uses)) {
+		if _, ofCluster := k.Capacities[name]; ofCluster {
+			return nil, orrery.Errorf(orrery.Conflict, "job %q uses %s, which a test run cannot hold: save the job and run it, or remove uses.%[2]s for the test", job.Name, name)
+		}
+	}
+	job.Uses = nil // a test holds nothing of its member either
+	placement := job.Placement(k.Config)
+	placement.Confinement = k.Scope(job.Scope()).Confine(&job)
+	return &Test{job: job, placement: placement, Attempt: wire.TranslateLegacy(&orrerypb.RunAttempt{
+		Job: job.Name, Cause: uint32(orrery.CauseManual), Date: int32(job.DateAt(k.Config, time.Now())),
+		Executor: job.Executor, ExecutorConfig: job.ExecutorConfig, Secrets: secrets, Params: params, Legacy: job.Legacy,
+		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestTime), maxTestTime)), KillGraceNs: int64(job.KillGrace),
+		Confinement: wire.FromConfinement(placement.Confinement),
+	})}, nil
+}
+
+// Place returns the wanted member if it can run the test or, if wanted is "", any of the members that can.
+func (t *Test) Place(c *gateway.Client, members []orrery.Candidate, wanted string) (string, error) {
+	if err := checkOverlap(c, t.job); err != nil {
+		return "", err
+	}
+	suited := slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool { return !t.placement.Suits(m) })
+	switch {
+	case len(suited) == 0:
+		return "", orrery.Errorf(orrery.Conflict, "job %q cannot run now: %s", t.job.Name, t.placement.Shortfall(members))
+	case wanted == "":
+		return suited[rand.IntN(len(suited))].Member, nil
+	case !slices.ContainsFunc(suited, func(m orrery.Candidate) bool { return m.Member == wanted }):
+		return "", orrery.Invalidf("member %q: expected an alive member that can run the job, such as %s", wanted, suited[0].Member)
+	}
+	return wanted, nil
+}
+
+// CheckMember returns an error unless the job's scope may use this member: the list that Place had may have been stale.
+// The supervisor checks the user.
+func (t *Test) CheckMember(self gateway.Self) error {
+	if against := t.placement.Confinement.Against(orrery.Candidate{Tags: self.Tags, UsersUnknown: true}); against != "" {
+		return orrery.Errorf(orrery.Conflict, "job %q cannot run here: %s %s", t.job.Name, self.Name, against)
+	}
+	return nil
+}
+
+// checkOverlap refuses to test a job that forbids overlap while it has an open execution.
+func checkOverlap(c *gateway.Client, job orrery.Job) error {
+	if job.Overlap == orrery.OverlapAllow {
+		return nil
+	}
+	open, _, err := c.Executions(&orrerypb.ListExecutionsRequest{Job: job.Name, Open: true}, gateway.Range{End: 1})
+	switch {
+	case orrery.CodeOf(err) == orrery.NotFound: // a new job
+		return nil
+	case len(open) > 0:
+		return orrery.Errorf(orrery.Conflict, "job %q does not allow overlap, and its execution %d has not ended: wait for it or cancel it", job.Name, open[0].GetId())
+	}
+	return err
+}
+
+// sealedSecrets returns the sealed secrets of a job, if the caller may use them. As in any run, a secret that is not
+// set fails the attempt.
+func sealedSecrets(c *gateway.Client, job orrery.Job, scope *orrery.Scope) (map[string][]byte, error) {
+	names := job.SecretNames()
+	if len(names) == 0 {
+		return nil, nil
+	}
+	secrets, err := c.LatestSealedSecrets(names)
+	if err != nil {
+		return nil, err
+	}
+	sealed := map[string][]byte{}
+	for _, secret := range secrets {
+		switch {
+		case !orrery.MayUseSecret(job.Scope(), scope, secret.GetName(), secret.GetScope()):
+			return nil, orrery.Invalidf("secret %q is not for this job: expected a secret of the job's scope, or one that the scope lists in secrets", secret.GetName())
+		case secret.GetAdmin() && !c.Caller().IsAdmin():
+			return nil, orrery.Invalidf("secret %q is reserved for jobs written by admins: %s", secret.GetName(), c.Caller().Describe())
+		}
+		if err := gateway.CheckSealed(secret); err != nil {
+			return nil, err
+		}
+		sealed[secret.GetName()] = secret.GetSealed()
+	}
+	return sealed, nil
+}

@@ -1,0 +1,102 @@
+package status
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+)
+
+// addCatalog adds the pauses, and the calendars that run out of dates.
+func addCatalog(c *gateway.Client, s *api.Status) error {
+	k, err := c.Catalog()
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	s.SchedulePaused, s.WritesPaused, s.Pauses = k.SchedulePaused, k.WritesPaused, k.Windows(k.ShownPauses(), now, now.Add(1), 1)
+	if s.SchedulePaused {
+		s.ProblemOf(api.KindPause, "the schedule is paused: run orrery resume to continue")
+	}
+	if s.WritesPaused {
+		s.ProblemOf(api.KindPause, "creating and changing jobs is paused: run orrery resume --writes to continue")
+	}
+	endless := slices.DeleteFunc(slices.Clone(s.Pauses), func(w api.Window) bool { return ends(k.Pause(w.Pause), now) })
+	for _, w := range first(endless) {
+		s.ProblemOf(api.KindPause, "pause %s, written by %s, holds %s and has no end: run orrery resume %[1]s, or set until", w.Pause, cmp.Or(w.By, "an unknown user"), w.Whom)
+	}
+	for _, name := range slices.Sorted(maps.Keys(k.Unreadable)) {
+		s.ProblemOf(api.KindPause, "pause %s has no effect until it is edited: %v", name, k.Unreadable[name])
+	}
+	ending, err := runningOut(c, k)
+	for _, calendar := range first(ending) {
+		s.ProblemOf(api.KindCalendar, "%s: add them, since %s uses it", k.Config.Calendars.Warning(calendar.name, k.Today()), calendar.user)
+	}
+	return err
+}
+
+// ends reports whether a pause that is in force will end: it has an until, or there is a gap between its next windows.
+func ends(p *orrery.PausePlan, now time.Time) bool {
+	w, _ := orrery.Pauses{p}.At(now)
+	_, continues := orrery.Pauses{p}.At(w.Until)
+	return !p.Until.IsZero() || !w.Until.IsZero() && !continues
+}
+
+// usedCalendar is a calendar with one of its users.
+type usedCalendar struct{ name, user string }
+
+// runningOut returns the calendars that are in use and run out of dates, sorted by name.
+func runningOut(c *gateway.Client, k gateway.Catalog) (all []usedCalendar, err error) {
+	for _, calendar := range k.Config.Calendars.All() {
+		if k.Config.Calendars.RunsOut(calendar.Name, k.Today()) == 0 {
+			continue
+		}
+		user, used, err := c.CalendarUser(calendar.Name)
+		if err != nil {
+			return nil, err
+		}
+		if used {
+			all = append(all, usedCalendar{calendar.Name, user})
+		}
+	}
+	return all, nil
+}
+
+// addResources reports resources that are too small for a run that waits.
+func addResources(c *gateway.Client, s *api.Status) error {
+	k, err := c.Catalog()
+	if err != nil {
+		return err
+	}
+	usages, err := c.Usages(k.Resources())
+	limit := len(s.Problems) + maxItems
+	for _, name := range slices.Sorted(maps.Keys(usages)) {
+		u := usages[name]
+		if i := slices.IndexFunc(u.Waiting, func(w api.Claim) bool { return w.Amount > u.Capacity }); i >= 0 && len(s.Problems) < limit {
+			s.ProblemOf(api.KindResource, "job %s waits for %d of resource %s, whose capacity is %d", u.Waiting[i].Job, u.Waiting[i].Amount, name, u.Capacity)
+		}
+	}
+	return err
+}
+
+// Measure reports the metrics of calendars, pauses and resources, or none if the state is unavailable. set is an observe.Set.
+func Measure(c *gateway.Client, set func(name, help string, counter bool, value float64, labels ...string)) {
+	k, err := c.Catalog()
+	ending, errEnding := runningOut(c, k)
+	usages, errUsages := c.Usages(k.Resources())
+	if cmp.Or(err, errEnding, errUsages) != nil {
+		return
+	}
+	for name, u := range usages {
+		set("orrery_resource_capacity", "Capacity of a resource of the cluster.", false, float64(u.Capacity), "resource", name)
+		set("orrery_resource_used", "Amount of a resource that executions hold.", false, float64(u.Used), "resource", name)
+		set("orrery_resource_waiting", "Executions that wait for a resource.", false, float64(u.AllWaiting), "resource", name)
+	}
+	ofAll := slices.DeleteFunc(k.Windows(k.Pauses, time.Now(), time.Now(), 1), func(w api.Window) bool { return !k.Pause(w.Pause).CoversAllJobs() })
+	set("orrery_calendars_running_out", "Calendars in use that have no dates in this year, or in the next if it begins within 60 days.", false, float64(len(ending)))
+	set("orrery_pauses_of_all_jobs", "Pauses in force that cover all jobs.", false, float64(len(ofAll)))
+}

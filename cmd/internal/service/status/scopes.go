@@ -1,0 +1,62 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+)
+
+// tokenNotice is how long before its end a status names a token.
+const tokenNotice = 14 * 24 * time.Hour
+
+// addScopes warns of scopes that do not keep their teams apart, and of tokens that are about to expire.
+func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
+	k, err := c.Catalog()
+	if err != nil {
+		return err
+	}
+	var older, open, shared, ending []string
+	reports := r.member.Standing().Reports
+	for _, m := range c.Candidates() {
+		if reports[m.Member].NoParams && len(k.ScopeNames()) > 0 {
+			older = append(older, fmt.Sprintf("member %s has a release without scopes, so it takes none of their jobs, and may show them to its callers: upgrade it", m.Member))
+		}
+	}
+	users := map[string]*orrery.Scope{}
+	for _, name := range k.ScopeNames() {
+		scope := k.Scope(name)
+		if scope.AllowsAnyUser() {
+			open = append(open, fmt.Sprintf("scope %s has run_as: any, so its jobs may run as the agent and take over the cluster: name its users", name))
+			continue
+		}
+		for _, entry := range scope.RunAs {
+			user, _, _ := strings.Cut(entry, ":")
+			if first := cmp.Or(users[user], scope); first != scope && mayShareMembers(first, scope) {
+				shared = append(shared, fmt.Sprintf("scopes %s and %s both run as %s, so their jobs can read each other's secrets: give each its own user", first.Name, name, user))
+			}
+			users[user] = cmp.Or(users[user], scope)
+		}
+	}
+	if len(c.Caller().Rights.Where(orrery.RoleAdmin)) > 0 && k.StoresTokens() {
+		tokens, _ := c.Tokens() // the other parts report a failure
+		for _, t := range tokens {
+			if left := time.Until(t.ExpiresAt); t.Scope != "" && 0 < left && left < min(tokenNotice, t.ExpiresAt.Sub(t.CreatedAt)/2) {
+				ending = append(ending, fmt.Sprintf("token %s of scope %s expires on %s: create its successor", t.Name, t.Scope, t.ExpiresAt.Format(time.DateOnly)))
+			}
+		}
+	}
+	for _, all := range [][]string{older, open, shared, ending} {
+		s.Warnings = append(s.Warnings, first(all)...)
+	}
+	return nil
+}
+
+// mayShareMembers reports whether a member can have the tags of two scopes.
+func mayShareMembers(a, b *orrery.Scope) bool {
+	return a.CheckJob(orrery.Job{Tags: b.Members}) == nil
+}

@@ -1,0 +1,58 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+// checkStates reports what the servers have found by comparing their states.
+func checkStates(s *api.Status, members []api.Member, health []api.Health) {
+	var split *api.Comparison // the view with the most answers
+	jobs := map[string]int{}
+	for i, m := range members {
+		c := health[i].Comparison
+		if c == nil {
+			continue
+		}
+		if jobs[m.Name] = c.Jobs; c.States != nil && (split == nil || len(c.Silent) < len(split.Silent)) {
+			split = c
+		}
+		switch {
+		case c.Diverged != 0:
+			s.WorstProblem("the state of server %s has diverged, as found at log index %d: it neither answers from it nor leads, and %s", m.Name, c.Diverged, describeRebuild(c))
+		case len(c.Kept) > 0:
+			s.Problem("the state of server %s had diverged and was rebuilt: please report it; inspect the old state, %s in its data-dir, and then delete it", m.Name, strings.Join(c.Kept, ", "))
+		}
+	}
+	if split != nil {
+		s.WorstProblem("%s", describeSplit(split, jobs))
+	}
+}
+
+func describeRebuild(c *api.Comparison) string {
+	switch {
+	case c.States != nil:
+		return "waits for a majority or your choice"
+	case c.RebuildError != "":
+		return "cannot be rebuilt yet: " + c.RebuildError
+	}
+	return "is being rebuilt"
+}
+
+// describeSplit says which servers have which state, and how to choose. jobs has the counts that are known, by server.
+func describeSplit(c *api.Comparison, jobs map[string]int) string {
+	states := make([]string, len(c.States))
+	for i, servers := range c.States {
+		states[i] = strings.Join(servers, " and ")
+		if n, known := jobs[servers[0]]; known {
+			states[i] += fmt.Sprintf(" (jobs: %d)", n)
+		}
+	}
+	text := fmt.Sprintf("the servers have %d different states, and none has a majority: %s; ", len(states), strings.Join(states, ", "))
+	if len(c.Silent) > 0 {
+		text += "bring back " + strings.Join(c.Silent, " and ") + ", or "
+	}
+	return text + "compare orrery job list on each, and run orrery raft choose-state SERVER to rebuild the others from it"
+}

@@ -1,0 +1,136 @@
+// Package status finds the problems of a cluster: of its members (members.go, states.go), of its jobs (jobs.go,
+// failed.go), of its pauses, calendars and resources (definitions.go), and what only deserves a warning (scopes.go,
+// suspects.go). An overview adds counts for the first page of the web interface.
+package status
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
+)
+
+// maxItems is the maximum number of jobs, executions and members of each kind in a status, so that it fits on a screen.
+const maxItems = 5
+
+// Member is the member that reports.
+type Member interface {
+	gateway.Member
+
+	// Ready returns why this member cannot serve, or nil if it can.
+	Ready() error
+
+	// Leaves reports whether a draining member will leave the cluster when its attempts have ended.
+	Leaves(member string) bool
+
+	// Lags returns how many log entries each other voting server is missing, or [Silent]. It is nil on members other
+	// than the leader.
+	Lags() map[string]uint64
+}
+
+// Silent is the lag of a server that does not respond to the leader.
+const Silent = math.MaxUint64
+
+// Peers asks other members. Each call ends after a few seconds.
+type Peers interface {
+	// Status and Overview ask on behalf of a caller. The error is [ErrNotServed] if the member has no such report.
+	Status(c *gateway.Client, member string) (api.Status, error)
+	Overview(c *gateway.Client, member string) (api.Overview, error)
+
+	// Liveness returns a member's [Reporter.Liveness]. The error is [ErrExpired] if its certificate is refused for its age.
+	Liveness(ctx context.Context, member string) (api.Health, error)
+}
+
+// Errors of [Peers].
+var (
+	ErrNotServed = errors.New("it runs an older release")
+	ErrExpired   = errors.New("its certificate has expired")
+)
+
+// Reporter makes the reports of one member. It is safe for concurrent use.
+type Reporter struct {
+	member   Member
+	self     string // its name
+	peers    Peers
+	withheld *withheld.Names
+
+	overviews overviews
+	scan      jobScan
+}
+
+// New returns the reporter of a member.
+func New(m Member, peers Peers, names *withheld.Names) *Reporter {
+	return &Reporter{member: m, self: m.Self().Name, peers: peers, withheld: names}
+}
+
+// Status returns the cluster's health, from the leader if there is one, since it has the most complete view.
+func (r *Reporter) Status(c *gateway.Client) (s api.Status) {
+	leader := r.leaderFor(c)
+	var err error
+	if leader != "" {
+		s, err = r.peers.Status(c, leader)
+	}
+	if leader == "" || err != nil {
+		s = r.build(c, false)
+		reportLeaderError(&s, leader, err)
+	}
+	s.Well = len(s.Problems) == 0
+	return s
+}
+
+// leaderFor returns the leader to ask on behalf of a caller, or "" if this member must answer itself.
+func (r *Reporter) leaderFor(c *gateway.Client) string {
+	if leader := r.member.Leader(); leader != r.self && !c.Caller().Forwarded {
+		return leader
+	}
+	return ""
+}
+
+// reportLeaderError reports that the leader did not return its status, unless that is expected or already reported.
+func reportLeaderError(s *api.Status, leader string, err error) {
+	if err != nil && !errors.Is(err, ErrNotServed) && !slices.Contains(s.Failed, leader) {
+		s.WorstProblem("leader %s did not report its status to %s: %v", leader, s.Member, err)
+	}
+}
+
+// check adds one kind of facts and problems to a status. It fails if the state cannot be read.
+type check func(*gateway.Client, *api.Status) error
+
+// build returns the status as this member sees it. For an overview it has more about failed jobs, and lacks the warnings
+// that need all jobs.
+func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
+	standing := r.member.Standing()
+	s := api.Status{
+		Member: r.self, Leader: standing.Leader, Since: standing.Since, Problems: []string{}, ProblemKinds: []string{},
+		Failed: []string{}, Behind: []api.Lag{}, Stuck: []api.StuckRun{}, FailedJobs: []api.FailedJob{}, Next: []api.UpcomingStart{},
+	}
+	if s.Leader == "" {
+		s.Problem("%s knows no leader: %s", s.Member, standing.Waits)
+	}
+	if standing.Bugs != "" && c.Sees(orrery.AllScopes) { // they name jobs
+		s.Problem("%s", standing.Bugs)
+	}
+	r.addMembers(c, &s, standing.TooOld)
+	checks := []check{addCatalog, addDropped, addResources, r.addTriggers, addNext, addFailed(forOverview), addUnplaced, addStuck, addOrphans, addEarly, addBothSides, r.addScopes}
+	if !forOverview { // which is built every second
+		checks = append(checks, r.addSuspects)
+	}
+	for _, add := range checks {
+		if err := add(c, &s); err != nil {
+			s.JobsUnknown = true
+			if s.Leader != "" { // otherwise the reason was already reported
+				s.Problem("the state of jobs is unknown: %v", err)
+			}
+			break
+		}
+	}
+	return s
+}
+
+// first returns as much of a list as a status shows.
+func first[T any](all []T) []T { return all[:min(len(all), maxItems)] }

@@ -1,0 +1,132 @@
+package status
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// maxSuspects bounds the memory of a scan to a few tens of megabytes.
+const maxSuspects = 20_000
+
+// suspect is a job that may not run as its author expects.
+type suspect struct {
+	job       orrery.Job // only its name, scope and what decides its placement
+	variables []string   // that it takes from the agent
+	changes   []string   // that an upgrade made to its behavior
+}
+
+// addSuspects warns of jobs that use variables which they do not inherit, and of those that an upgrade changed. It never
+// fails: the other parts of a status report why jobs cannot be read.
+func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
+	k, err := c.Catalog()
+	if err != nil {
+		return nil
+	}
+	members := slices.DeleteFunc(c.Candidates(), func(m orrery.Candidate) bool { return slices.Contains(s.Failed, m.Member) })
+	variables := r.withheld.Check(c.Context(), k, members)
+	var lacking, changed []string
+	for _, j := range r.scan.get(c.Context(), func(ctx context.Context) ([]suspect, bool, error) { return findSuspects(c.Detached(ctx).AsMember()) }) {
+		scope := j.job.Scope()
+		if !c.Sees(scope) {
+			continue
+		}
+		switch lack := variables.Lack(j.job, j.variables); {
+		case lack.Variables == nil:
+		case c.SeesSecrets(scope):
+			lacking = append(lacking, "job "+j.job.Name+" "+lack.String())
+		default:
+			lacking = append(lacking, "job "+j.job.Name+" uses a variable of the agent that jobs do not inherit: the status names it to callers with the role write")
+		}
+		for _, change := range j.changes {
+			changed = append(changed, "job "+j.job.Name+" was stored before release 1.0.0: "+change+"; its next change ends this warning")
+		}
+	}
+	s.Warnings = append(s.Warnings, firstOf(lacking, "%d more jobs use variables that they do not inherit: orrery job export | orrery job plan -f - names all")...)
+	s.Warnings = append(s.Warnings, firstOf(changed, "%d more such warnings about jobs that were stored before release 1.0.0")...)
+	return nil
+}
+
+// firstOf shortens a list to maxItems, and a line with the number of the others.
+func firstOf(lines []string, more string) []string {
+	if len(lines) <= maxItems {
+		return lines
+	}
+	return append(lines[:maxItems], fmt.Sprintf(more, len(lines)-maxItems))
+}
+
+// findSuspects reads all jobs, page by page. Jobs that are written meanwhile may be missed.
+func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
+	k, err := c.Catalog()
+	if err != nil {
+		return nil, false, err
+	}
+	deadlines := map[string]bool{} // the jobs that have a start_deadline
+	var afterFailure []orrery.Job  // older jobs that run after a failure
+	now := time.Now()
+	total, err := c.ScanJobs(func(page []*orrerypb.JobView) bool {
+		for _, v := range page {
+			job := gateway.DefinitionOf(v)
+			j := suspect{job: placedLike(job), variables: job.OuterVariables()}
+			if job.StartDeadline > 0 {
+				deadlines[job.Name] = true
+			}
+			if store.PredatesRelease1(v.GetRecord()) {
+				j.changes = changesSince(job, k.Config, now)
+				if slices.ContainsFunc(job.Needs, onFailure) {
+					afterFailure = append(afterFailure, j.job)
+				}
+			}
+			if j.variables != nil || j.changes != nil {
+				found = append(found, j)
+			}
+		}
+		return len(found)+len(afterFailure) < maxSuspects
+	})
+	if reuse = total > gateway.PageSize; err != nil {
+		return nil, reuse, err
+	}
+	for _, job := range afterFailure {
+		if i := slices.IndexFunc(job.Needs, func(n orrery.Need) bool { return onFailure(n) && deadlines[n.Job] }); i >= 0 {
+			const change = "it no longer runs when a job that it needs misses its start_deadline, which is a skip now; on: always includes that"
+			found = append(found, suspect{job: job, changes: []string{change}})
+		}
+	}
+	return found, reuse, nil
+}
+
+func onFailure(n orrery.Need) bool { return n.On == orrery.NeedFailure }
+
+// placedLike returns a job with only its name, scope, needs and what decides its placement.
+func placedLike(j orrery.Job) orrery.Job {
+	return orrery.Job{
+		Name: j.Name, Metadata: map[string]string{orrery.ScopeKey: j.Scope()}, Needs: j.Needs, Tags: j.Tags,
+		Executor: j.Executor, ExecutorConfig: map[string]string{"su": j.ExecutorConfig["su"]},
+	}
+}
+
+// changesSince returns what release 1.0.0 changed for a job that is older, as far as legacy does not undo it.
+func changesSince(j orrery.Job, cfg orrery.ClusterConfig, now time.Time) (all []string) {
+	if j.Elsewhere() {
+		all = append(all, "elsewhere is a built-in executor now, which runs nothing; rename the plugin")
+	}
+	if _, has := j.Processors[orrery.ProcessorFiles]; has {
+		all = append(all, "its new log files have mode 0600, so for a log collector run chgrp GROUP DIR and chmod g+rxs DIR")
+	}
+	if len(j.Needs) > 0 && j.StartsAt.After(now) {
+		all = append(all, "it no longer runs after other jobs before its starts_at")
+	}
+	if cfg.Notify.Before && strings.ContainsFunc(j.Name, func(r rune) bool { return r > unicode.MaxASCII }) { // healthchecks gets the starts
+		all = append(all, "if it reports to healthchecks.io, its slug ends in a checksum now")
+	}
+	return all
+}

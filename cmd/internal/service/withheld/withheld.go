@@ -1,0 +1,146 @@
+// Package withheld finds the variables that a job uses but does not inherit from its member's agent.
+//
+// Members report to each other the names of such variables. Values never leave a member, and clients only learn a name
+// that one of their jobs uses.
+package withheld
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+)
+
+const (
+	// cacheFor is how long the names of other members are cached. They only change when an agent restarts.
+	cacheFor = 10 * time.Second
+
+	// askTimeout is how long a request waits for the other members.
+	askTimeout = time.Second
+)
+
+// Ask returns the sorted names that another member withholds; none if it does not answer, as older releases do not.
+type Ask func(ctx context.Context, member string) []string
+
+// Names knows which variables each member withholds. It is safe for concurrent use.
+type Names struct {
+	self string
+	own  []string
+	ask  Ask
+
+	lock    *semaphore.Weighted // held while members are asked
+	answers map[string]answer
+}
+
+type answer struct {
+	names []string
+	at    time.Time
+}
+
+// New returns the names for the member self, which withholds the sorted names own.
+func New(self string, own []string, ask Ask) *Names {
+	return &Names{self: self, own: own, ask: ask, lock: semaphore.NewWeighted(1), answers: map[string]answer{}}
+}
+
+// of returns the names that each of the members withholds.
+func (n *Names) of(ctx context.Context, members []orrery.Candidate) map[string][]string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout) // other callers share the answers
+	defer cancel()
+	all := map[string][]string{}
+	if n.lock.Acquire(ctx, 1) == nil {
+		defer n.lock.Release(1)
+		maps.DeleteFunc(n.answers, func(_ string, a answer) bool { return time.Since(a.at) > cacheFor })
+		unknown := slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool {
+			_, known := n.answers[m.Member]
+			return known || m.Member == n.self
+		})
+		answers := make([][]string, len(unknown))
+		gateway.InParallel(unknown, func(i int, m orrery.Candidate) error {
+			answers[i] = n.ask(ctx, m.Member)
+			return nil
+		})
+		for i, m := range unknown {
+			n.answers[m.Member] = answer{answers[i], time.Now()}
+		}
+		for _, m := range members {
+			all[m.Member] = n.answers[m.Member].names
+		}
+	}
+	all[n.self] = n.own
+	return all
+}
+
+// Check compares jobs with the variables that some members withhold. It asks the members once, and only if a job uses any.
+type Check struct {
+	catalog gateway.Catalog
+	members []orrery.Candidate
+	names   func() map[string][]string // sorted, by member
+}
+
+// Check returns a check against the members.
+func (n *Names) Check(ctx context.Context, k gateway.Catalog, members []orrery.Candidate) Check {
+	return Check{k, members, sync.OnceValue(func() map[string][]string { return n.of(ctx, members) })}
+}
+
+// Lack names the variables that a job uses but does not inherit, and the members whose agents have them.
+type Lack struct{ Variables, Members []string }
+
+// Lack returns which of a job's outer variables it lacks. Only members that may run the job count, so a team learns
+// nothing about the others.
+func (c Check) Lack(job orrery.Job, variables []string) (l Lack) {
+	if len(variables) == 0 {
+		return l
+	}
+	wanted := job.Placement(c.catalog.Config)
+	p := orrery.Placement{Tags: wanted.Tags, Executor: wanted.Executor, Confinement: c.catalog.Scope(job.Scope()).Confine(&job)}
+	for _, m := range c.members {
+		lacked := slices.DeleteFunc(slices.Clone(variables), func(name string) bool {
+			_, withheld := slices.BinarySearch(c.names()[m.Member], name)
+			return !withheld
+		})
+		if m.Drains = false; len(lacked) > 0 && p.Against(m) == "" {
+			l.Variables, l.Members = append(l.Variables, lacked...), append(l.Members, m.Member)
+		}
+	}
+	slices.Sort(l.Variables)
+	slices.Sort(l.Members)
+	l.Variables = slices.Compact(l.Variables)
+	return l
+}
+
+// Warnings returns the warning about a job that a caller has submitted. Callers that may not write it get none: they
+// could try out names.
+func (c Check) Warnings(caller *gateway.Client, job orrery.Job) []string {
+	if !caller.SeesSecrets(job.Scope()) {
+		return nil
+	}
+	if l := c.Lack(job, job.OuterVariables()); l.Variables != nil {
+		return []string{l.String()}
+	}
+	return nil
+}
+
+// String returns a sentence without its subject, the job.
+func (l Lack) String() string {
+	return fmt.Sprintf("uses $%s, which the agent has on %s but jobs do not inherit: set it in the job's env, or list it in the agent's job-env",
+		joinFirst(l.Variables, ", $", "… (%d more)"), joinFirst(l.Members, ", ", "%d more members"))
+}
+
+// maxNamed is how many variables and members a sentence names.
+const maxNamed = 5
+
+// joinFirst joins the first names, and the number of the others in the format more.
+func joinFirst(names []string, separator, more string) string {
+	if len(names) > maxNamed {
+		names = append(names[:maxNamed:maxNamed], fmt.Sprintf(more, len(names)-maxNamed))
+	}
+	return strings.Join(names, separator)
+}

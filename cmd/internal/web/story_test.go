@@ -1,0 +1,53 @@
+//go:build linux
+
+package web_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
+)
+
+// story is what a user does in one tab.
+type story struct {
+	name string
+	play func(*member, *browsertest.Tab)
+}
+
+// playStories plays them one after the other on a new agent, with times shown in UTC.
+func playStories(t *testing.T, stories []story) {
+	agent, browser := start(t), browsertest.Start(t)
+	for _, story := range stories {
+		t.Run(story.name, func(t *testing.T) {
+			m := *agent
+			m.t = t
+			b := browsertest.Open(t, browser, m.page("cluster"), m.url)
+			b.Wait(drawn)
+			b.Look(1300, 900, false)
+			browsertest.JS[bool](b, `(localStorage.setItem("orrery.zone", "UTC"), true)`)
+			story.play(&m, b)
+		})
+	}
+}
+
+// inspect checks the page as it is now, and draws it if -pictures is set.
+func inspect(b *browsertest.Tab, name string) {
+	b.T.Helper()
+	wantUsable(b)
+	if *pictures == "" {
+		return
+	}
+	b.Picture(*pictures, name+"-1300-light")
+	b.Look(390, 1100, true)
+	b.Picture(*pictures, name+"-390-dark")
+	b.Look(1300, 900, false)
+}
+
+// pick sets a field for a date or a time, which takes no typed text.
+func pick(b *browsertest.Tab, label, value string) {
+	b.T.Helper()
+	field := fmt.Sprintf(`[...document.querySelectorAll("dialog[open] label")].find((l) => l.textContent === %q)?.control`, label)
+	b.Wait(field)
+	browsertest.JS[bool](b, fmt.Sprintf(`((f) => { f.value = %q; return f.dispatchEvent(new Event("input", { bubbles: true })); })(%s)`, value, field))
+}

@@ -1,0 +1,72 @@
+package check
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// maxQuoted keeps errors to one readable line, whatever was sent.
+const maxQuoted = 64
+
+// Quote formats user input for an error: as a Go string, cut after 64 bytes.
+func Quote(text string) string {
+	if len(text) > maxQuoted {
+		return fmt.Sprintf("%q…", strings.ToValidUTF8(text[:maxQuoted], ""))
+	}
+	return fmt.Sprintf("%q", text)
+}
+
+// QuoteCharacter formats the first character of a text, or its first byte if that is not UTF-8.
+func QuoteCharacter(text string) string {
+	r, size := utf8.DecodeRuneInString(text)
+	if r == utf8.RuneError && size == 1 {
+		return fmt.Sprintf("%#x", text[0])
+	}
+	return fmt.Sprintf("%q", r)
+}
+
+// RFC3339 formats an instant in UTC, with as many digits as it needs.
+func RFC3339(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
+
+// MaxShortened is how many bytes of a name or value Shorten keeps: several fit one line.
+const MaxShortened = 40
+
+// Shorten cuts a name or value after MaxShortened bytes, and quotes it if it would not read as one word.
+func Shorten(text string) string {
+	if len(text) > MaxShortened {
+		text = strings.ToValidUTF8(text[:MaxShortened], "") + "…"
+	}
+	if text == "" || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r == ';' || r == ',' || r == '"' || r == 0x7f }) {
+		return fmt.Sprintf("%q", text)
+	}
+	return text
+}
+
+// OrList formats one or more alternatives: "a, b or c".
+func OrList(names []string) string {
+	last := len(names) - 1
+	if last == 0 {
+		return names[0]
+	}
+	return strings.Join(names[:last], ", ") + " or " + names[last]
+}
+
+// AndList formats a list with commas and "and".
+func AndList(names []string) string {
+	if len(names) < 2 {
+		return strings.Join(names, "")
+	}
+	last := len(names) - 1
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}
+
+// Plural formats a count with its noun: "1 date", "2 dates".
+func Plural(n int, name string) string {
+	if n == 1 {
+		return "1 " + name
+	}
+	return strconv.Itoa(n) + " " + name + "s"
+}

@@ -1,0 +1,57 @@
+package job
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery/internal/schedule"
+)
+
+// ClusterConfig holds the settings that all members must share. They are part of the replicated
+// state. Zero fields mean their defaults.
+type ClusterConfig struct {
+	Zone            string          // for jobs without a time zone; "" is UTC
+	LostAfter       time.Duration   // silence after which a member's attempts are lost; 0 is 30 s
+	HeartbeatEvery  time.Duration   // 0 is 1 s
+	MisfireAfter    time.Duration   // younger due times simply fire late; 0 is 10 s
+	MaxClockSkew    time.Duration   // the cluster's time is stepped when it differs more from most members' clocks; 0 is 2 s
+	HistoryMaxBytes int64           // over all jobs; 0 is 256 MB
+	HistoryMaxAge   time.Duration   // 0 is 30 days
+	RequestsKept    int             // stored answers for retried writes; 0 is 50 000
+	RequestsMaxAge  time.Duration   // 0 is 1 h
+	DkronPlacement  bool            // a job whose tags give no count runs on every matching member, as with CompatDkron
+	Compat          schedule.Compat // for jobs that set none; CompatDefault is CompatNone
+	Notify          ClusterNotify   // what the members' own webhooks receive
+
+	// Calendars are not a setting. They are here because parsing a schedule needs them. Each change makes a new set.
+	Calendars *schedule.Calendars
+}
+
+// LeaseMargin is the time that a cut-off member keeps in reserve on top of its kill grace, so
+// its process is gone before the leader may start another. It covers two heartbeats of drift
+// and delay at the default rates.
+const LeaseMargin = 2 * time.Second
+
+// defaultRequestsKept covers 12 s at 4 000 writes a second, more than twice as long as a member
+// waits for an answer before its client must retry. It takes 16 MB.
+const defaultRequestsKept = 50_000
+
+// WithDefaults returns c with zero fields set to their defaults.
+func (c ClusterConfig) WithDefaults() ClusterConfig {
+	setDefault(&c.Zone, "UTC")
+	setDefault(&c.LostAfter, 30*time.Second)
+	setDefault(&c.HeartbeatEvery, time.Second)
+	setDefault(&c.MisfireAfter, 10*time.Second)
+	setDefault(&c.MaxClockSkew, 2*time.Second)
+	setDefault(&c.HistoryMaxBytes, 256<<20)
+	setDefault(&c.HistoryMaxAge, 30*24*time.Hour)
+	setDefault(&c.RequestsKept, defaultRequestsKept)
+	setDefault(&c.RequestsMaxAge, time.Hour)
+	return c
+}
+
+func setDefault[T comparable](field *T, value T) {
+	var zero T
+	if *field == zero {
+		*field = value
+	}
+}

@@ -1,0 +1,93 @@
+package job
+
+import (
+	"bytes"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery/internal/check"
+)
+
+// ResultsVariable names the variable with the path of the file to which a command writes its results.
+const ResultsVariable = "ORRERY_RESULTS"
+
+var isResultName = regexp.MustCompile(`^[A-Za-z_][\w.-]*$`)
+
+// ParseResults parses the content of that file: lines of name=value, or one JSON object. Blank
+// lines and spaces around values are ignored; of several lines for a name, the last counts. The
+// error has code Invalid, and shows no value.
+func ParseResults(content []byte) (results map[string]string, err error) {
+	if len(content) > MaxValueBytes {
+		return nil, errResultsTooLong
+	}
+	if bytes.HasPrefix(bytes.TrimSpace(content), []byte("{")) {
+		if results, err = parseValues(content); err != nil {
+			return nil, check.Invalidf("results: %v", err)
+		}
+	} else {
+		for i, line := range strings.Split(string(content), "\n") {
+			name, value, found := strings.Cut(line, "=")
+			if name = strings.TrimSpace(name); found && isResultName.MatchString(name) {
+				results = withEntry(results, name, strings.TrimSpace(value))
+			} else if found || name != "" {
+				return nil, check.Invalidf("results: line %d: expected name=value; for values of several lines, write one JSON object", i+1)
+			}
+		}
+	}
+	if err := CheckResults(results); err != nil {
+		return nil, err
+	}
+	return results, nil
+}
+
+var errResultsTooLong = check.Invalidf("results: too long: they may total at most %d bytes; hand on a reference to the data instead", MaxValueBytes)
+
+// CheckResults checks the names, number and size of results. The error has code Invalid.
+func CheckResults(results map[string]string) error {
+	switch {
+	case len(results) > MaxValues:
+		return check.Invalidf("results: %d values: must be at most %d", len(results), MaxValues)
+	case sizeOf(results) > MaxValueBytes:
+		return errResultsTooLong
+	}
+	for _, name := range slices.Sorted(maps.Keys(results)) {
+		if !isResultName.MatchString(name) {
+			return check.Invalidf("result %s: expected a name of ASCII letters, digits, '_', '-' and '.' that begins with a letter", check.Quote(name))
+		}
+		if err := checkValueText("result "+name, results[name]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func sizeOf(values map[string]string) (size int) {
+	for name, value := range values {
+		size += len(name) + len(value)
+	}
+	return size
+}
+
+// MergeResults turns the results of several members into one JSON object for each name, such as
+// {"web1":"80"}. It takes members in the order of their names, and leaves out those whose results
+// would exceed MaxValues or MaxValueBytes.
+func MergeResults(byMember map[string]map[string]string) (merged map[string]string, leftOut []string) {
+	for _, member := range slices.Sorted(maps.Keys(byMember)) {
+		with := maps.Clone(merged)
+		for name, value := range byMember[member] {
+			open := "{"
+			if object := with[name]; object != "" {
+				open = object[:len(object)-1] + ","
+			}
+			with = withEntry(with, name, open+string(toJSON(member)+":"+toJSON(value))+"}")
+		}
+		if len(with) > MaxValues || sizeOf(with) > MaxValueBytes {
+			leftOut = append(leftOut, member)
+		} else {
+			merged = with
+		}
+	}
+	return merged, leftOut
+}

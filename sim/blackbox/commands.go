@@ -1,0 +1,297 @@
+package blackbox
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/internal/reference"
+	"github.com/orrery-scheduler/orrery/sim/promise"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// commit takes the reference through an entry of the log, and compares the effects.
+func (j *judge) commit(c *promise.Commit) {
+	if j.recallCommit(c) {
+		return
+	}
+	e := j.effectsOf(c)
+	for i, command := range c.Entry.GetCommands() {
+		if !j.accepted(command, c.Answers[i]) || !j.going() {
+			continue
+		}
+		j.ref.Now = j.time(command.GetAtNs())
+		j.clock.note(j.ref.Now, c.At)
+		j.request(command, c.Answers[i])
+		j.decision(command, c.Answers[i], e)
+		j.matchRuns(e)
+	}
+	j.matchEnds(e)
+	j.ref.Now = j.now - j.clock.behind()
+}
+
+// request carries out what a user has asked for, if the command is such a request.
+func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
+	if settle := cmp.Or(c.GetPutJob().GetSettle(), c.GetSetEnabled().GetSettle(), c.GetDeleteJob().GetSettle()); !j.steady && settle.GetSkippedReason() == "paused" && settle.GetSkippedPause() == "" {
+		defer j.ref.PauseAll(j.ref.PauseAll(true)) // the edit has waited for the cluster since the schedule was paused
+	}
+	j.unreadable = j.define(c, a)
+	switch body := c.GetBody().(type) {
+	case *orrerypb.Command_Book:
+		r := body.Book.GetRequest()
+		if r.GetOtherKey() != "" && a.GetKey() == r.GetOtherKey() { // the same file; the promise booked checks that
+			break
+		}
+		j.ref.Book(j.jobs[body.Book.GetBase().GetUid()], reference.Booking{Key: r.GetKey(), At: j.time(r.GetAtNs()), Values: r.GetValues().GetPlain(), Member: r.GetMember()})
+	case *orrerypb.Command_CancelBooking:
+		j.ref.CancelBooking(j.jobs[a.GetUid()], body.CancelBooking.GetKey())
+	case *orrerypb.Command_ClearHistory:
+		j.ref.ClearHistory(j.jobs[a.GetUid()])
+	case *orrerypb.Command_Ping:
+		r, delayed := body.Ping.GetRequest(), !j.steady && body.Ping.GetDecision().GetDueNs() <= c.GetAtNs()
+		j.ref.Ping(j.jobs[body.Ping.GetBase().GetUid()], reference.Ping{RunID: r.GetRunId(), Start: r.GetStart(), Log: r.GetLog(), Exit: int(r.GetExitCode())}, delayed)
+	case *orrerypb.Command_StartBackfill:
+		r := body.StartBackfill.GetRequest()
+		j.backfills[a.GetExecution()] = j.ref.Backfill(scenario.Backfill{
+			Jobs: r.GetNames(), From: dateOf(r.GetFromDate()), To: dateOf(r.GetToDate()), Parallel: int(r.GetParallel()), LatestFirst: r.GetLatestFirst(),
+			StopOnFailure: r.GetStopOnFailure(),
+		}, r.GetValues().GetPlain())
+	case *orrerypb.Command_Holds:
+		j.ref.Take(reference.Subject{Kind: reference.Hold})
+	case *orrerypb.Command_Release:
+		if r := j.runs[body.Release.GetExecution()]; r != nil && r.Phase <= reference.Held {
+			j.ref.Release(r)
+		} else if !j.recall.on {
+			j.breach("execution %d was released, but did not wait", body.Release.GetExecution())
+		}
+	case *orrerypb.Command_CancelBackfill:
+		j.ref.CancelBackfill(j.backfills[body.CancelBackfill.GetId()], body.CancelBackfill.GetRunning())
+	}
+	if j.recall.on {
+		return // the events say what became of the others
+	}
+	if id := cmp.Or(c.GetRepair().GetExecution(), c.GetCancel().GetExecution(), c.GetSlow().GetExecution()); id != 0 && j.runs[id] == nil {
+		j.breach("the log names execution %d, which was never created", id)
+	} else if manual := c.GetTrigger().GetManual(); manual != nil {
+		j.ref.RunByHand(j.jobs[a.GetUid()], j.askedDate[c.GetRequestId()], manual.GetValues().GetPlain())
+	} else if repair := c.GetRepair(); repair != nil {
+		j.ref.Repair(j.runs[repair.GetExecution()], repair.GetDone(), repair.GetResults())
+	} else if c.GetCancel().GetReason() == "user" && a.GetChanged() {
+		j.ref.Cancel(j.runs[c.GetCancel().GetExecution()])
+	}
+}
+
+// decision takes the steps that the cluster has taken by itself. Their consequences are up to the reference.
+func (j *judge) decision(c *orrerypb.Command, a *orrerypb.Answer, e *effects) {
+	if !a.GetChanged() || !j.going() {
+		return
+	}
+	switch body := c.GetBody().(type) {
+	case *orrerypb.Command_Fire:
+		for _, item := range body.Fire.GetItems() {
+			j.fire(item, e)
+		}
+	case *orrerypb.Command_Book:
+		j.openBooking(j.jobs[a.GetUid()], e, func(b *orrerypb.Event) bool { return b.GetExecution() == a.GetExecution() })
+	case *orrerypb.Command_Assign:
+		for _, item := range body.Assign.GetItems() {
+			j.assign(item, e)
+		}
+	case *orrerypb.Command_Finish:
+		for _, item := range body.Finish.GetItems() {
+			if e.take("attempt_ended", withFence(item.GetAttempt().GetFence())) != nil {
+				j.finish(item.GetAttempt().GetFence(), item.GetResult())
+			}
+		}
+	case *orrerypb.Command_Lost:
+		for _, item := range body.Lost.GetItems() {
+			if event := e.take("attempt_lost attempt_withdrawn", withFence(item.GetAttempt().GetFence())); event != nil {
+				j.lose(event)
+			}
+		}
+	case *orrerypb.Command_Cancel:
+		if kind, ok := timers[body.Cancel.GetReason()]; ok {
+			j.timer(kind, j.runs[body.Cancel.GetExecution()])
+		} else if event := e.take("attempt_lost", func(e *orrerypb.Event) bool { return e.GetExecution() == body.Cancel.GetExecution() }); event != nil {
+			j.lose(event) // its machine has lost its name, and a person has decided
+		}
+	case *orrerypb.Command_Slow:
+		j.timer(reference.Slow, j.runs[body.Slow.GetExecution()])
+	case *orrerypb.Command_CheckFinish:
+		if late := body.CheckFinish.GetLate(); late != nil {
+			job := j.jobs[body.CheckFinish.GetUid()]
+			j.check(j.ref.ReportLate(job, dateOf(late.GetDate()), j.time(late.GetByNs())), "%s was reported as late for %s", job.Name, dateOf(late.GetDate()))
+		}
+	case *orrerypb.Command_Trigger:
+		if key := body.Trigger.GetChain(); key != nil {
+			j.chain(key, e)
+		}
+		for _, job := range body.Trigger.GetBoot().GetJobs() {
+			j.boot(j.jobs[job.GetUid()], body.Trigger.GetBoot().GetPlace(), e)
+		}
+	}
+}
+
+var timers = map[string]reference.Kind{"deadline": reference.Deadline, "start_deadline": reference.Expire}
+
+func withFence(fence uint64) func(*orrerypb.Event) bool {
+	return func(e *orrerypb.Event) bool { return e.GetAttempt().GetFence() == fence && !e.GetLate() }
+}
+
+// check records an error of the reference as a breach.
+func (j *judge) check(err error, format string, args ...any) {
+	if err != nil {
+		j.breach(format+", but %v", append(args, err)...)
+	}
+}
+
+func (j *judge) fire(item *orrerypb.FireItem, e *effects) {
+	job, d := j.jobs[item.GetUid()], item.GetDecision()
+	for n := item.GetBookings(); n > 0 && j.openBooking(job, e, func(b *orrerypb.Event) bool { return b.GetUid() == item.GetUid() }); n-- {
+	}
+	if e.take("decided", func(e *orrerypb.Event) bool { return e.GetUid() == item.GetUid() && e.GetDueNs() == d.GetDueNs() }) == nil {
+		return
+	}
+	if d.GetSkippedToNs() != 0 {
+		j.ref.Fire(job, j.time(d.GetSkippedToNs()))
+	}
+	for _, f := range d.GetFires() {
+		before := len(j.ref.Runs)
+		j.ref.Fire(job, j.time(f.GetDueNs()))
+		j.matchRuns(e)
+		for _, r := range j.ref.Runs[before:] {
+			if j.spent[r] = j.lateness(reference.Subject{Kind: reference.Fire, Job: job}); len(item.GetMembers()) > 0 && r.Phase == reference.Ready && j.going() {
+				j.start(r, e)
+			}
+		}
+	}
+}
+
+// openBooking starts the first booking of a job if the cluster has started one that matches, and reports whether both have.
+func (j *judge) openBooking(job *reference.Job, e *effects, match func(birth *orrerypb.Event) bool) bool {
+	step, before := reference.Subject{Kind: reference.OpenBooking, Job: job}, len(j.ref.Runs)
+	if slices.ContainsFunc(e.births, func(b *orrerypb.Event) bool { return causes[b.GetCause()] == reference.Booked && match(b) }) {
+		j.ref.Take(step)
+		j.matchRuns(e)
+	}
+	return len(j.ref.Runs) > before
+}
+
+// boot starts an @reboot job on a member.
+func (j *judge) boot(job *reference.Job, place *orrerypb.Place, e *effects) {
+	j.ref.Boot(job, place.GetMember())
+	r := j.ref.Runs[len(j.ref.Runs)-1]
+	if j.matchRuns(e); j.going() {
+		j.retry(r.Parts[0], &orrerypb.SlotAssignment{N: 1, Place: place}, e)
+	}
+}
+
+func (j *judge) chain(key *orrerypb.OutboxKey, e *effects) {
+	job, parent := j.jobs[key.GetChild()], j.runs[key.GetParent()]
+	i := slices.IndexFunc(j.ref.Follows(), func(f *reference.Follow) bool {
+		return f.Job == job && (f.Root() == parent || slices.Contains(f.Parents, parent))
+	})
+	if i < 0 {
+		j.breach("%s ran after execution %d, but nothing in that chain starts it", job.Name, key.GetParent())
+		return
+	}
+	step := reference.Subject{Kind: reference.Chain, Job: job, Follow: j.ref.Follows()[i]}
+	late := j.lateness(step)
+	j.ref.Take(step)
+	j.spent[j.ref.Runs[len(j.ref.Runs)-1]] = late
+}
+
+func (j *judge) assign(item *orrerypb.AssignItem, e *effects) {
+	r := j.runs[item.GetExecution()]
+	slots := item.GetSlots()
+	switch {
+	case r == nil || r.Phase == reference.Closed || !j.going():
+	case item.GetJobVersion() != 0 && item.GetJobVersion() != j.versions[r.Def]: // it has followed an edit since
+	case len(slots) == 0:
+		if r.Phase == reference.Ready {
+			j.ref.Take(reference.Subject{Kind: reference.Miss, Job: r.Job, Run: r})
+		}
+	case r.Phase != reference.Started:
+		j.start(r, e)
+	default:
+		for _, slot := range slots {
+			if int(slot.GetSlot()) < len(r.Parts) {
+				j.retry(r.Parts[slot.GetSlot()], slot, e)
+			}
+		}
+	}
+}
+
+// start takes the first attempts of a run.
+func (j *judge) start(r *reference.Run, e *effects) {
+	var members []string
+	var fences []uint64
+	for {
+		event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
+			return e.GetExecution() == j.ids[r] && int(e.GetAttempt().GetSlot()) >= len(members)
+		})
+		if event == nil {
+			break
+		}
+		members, fences = append(members, event.GetMember()), append(fences, event.GetAttempt().GetFence())
+	}
+	if members == nil {
+		if closed := e.ends[j.ids[r]]; closed.GetReason() == "start_deadline" {
+			j.timer(reference.Expire, r)
+		}
+		return
+	}
+	step := reference.Subject{Kind: reference.Start, Job: r.Job, Run: r}
+	j.spent[r] += j.lateness(step)
+	prompt := j.mustBePrompt(step, members...)
+	j.check(j.ref.Assign(r, members), "%s was given to %v", j.name(r), members)
+	for i, p := range r.Parts {
+		j.expectProcess(p, fences[i], prompt(p.Member))
+	}
+}
+
+func (j *judge) retry(p *reference.Part, slot *orrerypb.SlotAssignment, e *effects) {
+	r := p.Run
+	if slot.GetPlace().GetMember() == "" {
+		if p.State == reference.Idle && int(slot.GetN()) == p.N+1 {
+			j.ref.Take(reference.Subject{Kind: reference.Strand, Job: r.Job, Run: r, Part: p})
+		}
+		return
+	}
+	event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
+		return e.GetExecution() == j.ids[r] && e.GetAttempt().GetSlot() == slot.GetSlot() && e.GetAttempt().GetN() == slot.GetN()
+	})
+	if event == nil {
+		return
+	}
+	j.notBefore(p.RetryAt(), r, reference.Retry)
+	step := reference.Subject{Kind: reference.Retry, Job: r.Job, Run: r, Part: p}
+	j.spent[r] = j.lateness(step)
+	prompt := j.mustBePrompt(step, event.GetMember())
+	j.check(j.ref.Retry(p, event.GetMember()), "%s was retried on %s", j.name(r), event.GetMember())
+	j.expectProcess(p, event.GetAttempt().GetFence(), prompt(p.Member))
+}
+
+// timer takes a step that must have been due.
+func (j *judge) timer(kind reference.Kind, r *reference.Run) {
+	steps := j.ref.Timers(r)
+	i := slices.IndexFunc(steps, func(st reference.Step) bool { return st.Kind == kind })
+	if i < 0 && !r.Recalled {
+		j.breach("%s: the cluster had no reason to %s", j.name(r), kind)
+	} else if i >= 0 {
+		j.notBefore(steps[i].At, r, kind)
+	}
+	j.ref.Take(reference.Subject{Kind: kind, Job: r.Job, Run: r})
+}
+
+// notBefore requires that the time of a step has come. Timers run by the leader's own clock, which may drift.
+func (j *judge) notBefore(at time.Duration, r *reference.Run, kind reference.Kind) {
+	early := 50 * time.Millisecond
+	if !j.clock.exact {
+		early = cmp.Or(j.history.Config.MaxClockSkew, 2*time.Second)
+	}
+	if j.ref.Now < at-early && !r.Recalled {
+		j.breach("%s: the cluster had to %s at %s, and did so %v earlier", j.name(r), kind, promise.Moment(at), (at - j.ref.Now).Round(time.Millisecond))
+	}
+}

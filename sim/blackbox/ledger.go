@@ -1,0 +1,120 @@
+package blackbox
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/internal/reference"
+	"github.com/orrery-scheduler/orrery/sim/promise"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// ledger is a reference scheduler, with the numbers that the cluster has given to its jobs, runs and backfills.
+type ledger struct {
+	ref       *reference.Scheduler
+	jobs      map[uint64]*reference.Job
+	runs      map[uint64]*reference.Run
+	ids       map[*reference.Run]uint64
+	backfills map[uint64]*reference.Backfill
+	versions  map[*reference.Version]uint64
+	requests  map[string]bool // that were accepted
+}
+
+// epoch is how much earlier the times of the reference begin than those of a history, so that no due time is 0.
+const epoch = time.Nanosecond
+
+func newLedger(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) *ledger {
+	c := reference.Cluster{Start: h.Start.Add(-epoch), End: h.End, Zone: s.Zone, LoadZone: zone, Settings: s.Cluster}
+	for _, m := range h.Members {
+		c.Members = append(c.Members, memberOf(m))
+	}
+	return &ledger{
+		ref: reference.New(c), jobs: map[uint64]*reference.Job{}, runs: map[uint64]*reference.Run{}, ids: map[*reference.Run]uint64{},
+		backfills: map[uint64]*reference.Backfill{}, versions: map[*reference.Version]uint64{}, requests: map[string]bool{},
+	}
+}
+
+func memberOf(m promise.Member) *reference.Member {
+	member := &reference.Member{Name: m.Name, Server: m.Server, Tags: m.Tags, Has: map[string]int{}, Users: strings.Split(m.RunAs, ",")}
+	for name, n := range m.Resources {
+		member.Has[name] = int(n)
+	}
+	if m.Slots > 0 {
+		member.Has["slots"] = m.Slots
+	}
+	return member
+}
+
+// define carries out a command that the cluster has accepted, if it writes a definition or pauses the schedule.
+func (l *ledger) define(c *orrerypb.Command, a *orrerypb.Answer) (err error) {
+	switch body := c.GetBody().(type) {
+	case *orrerypb.Command_PutJob:
+		l.jobs[a.GetUid()], err = l.ref.Put(l.jobOf(body.PutJob.GetJob()))
+	case *orrerypb.Command_SetEnabled:
+		if job := l.jobs[a.GetUid()]; a.GetChanged() {
+			l.ref.Enable(job, body.SetEnabled.GetEnabled())
+		}
+	case *orrerypb.Command_DeleteJob:
+		l.ref.Delete(l.jobs[a.GetUid()])
+	case *orrerypb.Command_SetPaused:
+		if !body.SetPaused.GetWrites() {
+			l.ref.Pause(body.SetPaused.GetPaused())
+		}
+	case *orrerypb.Command_WriteNamed:
+		switch d := l.definitionOf(body.WriteNamed.GetNamed()); {
+		case !a.GetChanged():
+		case body.WriteNamed.GetDelete():
+			l.ref.Undefine(d.Kind, d.Name)
+		case body.WriteNamed.GetResume():
+			l.ref.Resume(d.Name, d.Missed)
+		default:
+			err = l.ref.Define(d)
+		}
+	}
+	if job := l.jobs[a.GetUid()]; job != nil && (c.GetPutJob() != nil || c.GetSetEnabled() != nil) {
+		l.versions[job.Version] = a.GetVersion()
+	}
+	return err
+}
+
+// accepted reports whether a command has had its effect now. A request that is repeated only gets its first answer again.
+func (l *ledger) accepted(c *orrerypb.Command, a *orrerypb.Answer) bool {
+	id := c.GetRequestId()
+	if a.GetCode() != "" || l.requests[id] {
+		return false
+	}
+	l.requests[id] = id != ""
+	return true
+}
+
+// time converts a stamp; 0 stays 0.
+func (l *ledger) time(stamp int64) time.Duration {
+	if stamp == 0 {
+		return 0
+	}
+	return time.Unix(0, stamp).Sub(l.ref.Start)
+}
+
+// dateOf converts a date, which counts from 0001-01-01; 0 is "".
+func dateOf(date int32) string {
+	if date == 0 {
+		return ""
+	}
+	return time.Time{}.AddDate(0, 0, int(date)-1).Format(time.DateOnly)
+}
+
+// name names a run for evidence.
+func (l *ledger) name(r *reference.Run) string {
+	text := fmt.Sprintf("%s: the %s run", r.Def.Name, r.Cause)
+	if id, ok := l.ids[r]; ok {
+		text += fmt.Sprintf(" %d", id)
+	}
+	if r.Through != 0 {
+		return fmt.Sprintf("%s: the due times from %s to %s", r.Def.Name, promise.Moment(r.Due), promise.Moment(r.Through))
+	} else if r.Due != 0 {
+		text += ", due at " + promise.Moment(r.Due)
+	}
+	return text
+}

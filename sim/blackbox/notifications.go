@@ -1,0 +1,64 @@
+package blackbox
+
+import (
+	"github.com/orrery-scheduler/orrery/sim/promise"
+)
+
+// notice identifies a notification.
+type notice struct {
+	job       string
+	execution uint64 // 0 for late
+	kind      string
+	own       bool
+}
+
+func (n notice) receiver() string {
+	if n.own {
+		return "its own webhook"
+	}
+	return "the cluster's receivers"
+}
+
+// notifications requires that the cluster has sent the notifications of the reference, and no others. Only the model
+// records them. Whether a run is missed or a recovery depends on all earlier ones, so nothing may have been recalled.
+func (j *judge) notifications() {
+	h := j.history
+	if h.API || j.recall.ever {
+		return
+	}
+	sent, due := map[notice]bool{}, map[notice]bool{}
+	for _, e := range h.Effects {
+		sent[noticeOf(e)] = true
+	}
+	dropped := map[uint64]bool{} // the executions whose notifications did not fit into the outbox
+	for _, c := range h.Commits {
+		for _, e := range c.Events {
+			if e.GetKind() == "notification_dropped" {
+				dropped[e.GetExecution()] = true
+			}
+		}
+	}
+	for _, n := range j.ref.Notices {
+		want := notice{n.Job.Name, j.ids[n.Run], n.Kind, n.Own}
+		if due[want] = true; !sent[want] && !dropped[want.execution] && !h.Stopped && n.At < h.Healed && n.Kind != "before" {
+			j.now = n.At
+			j.breach("%s: the notification %q about execution %d never went to %s", want.job, want.kind, want.execution, want.receiver())
+		}
+	}
+	for _, e := range h.Effects {
+		if got := noticeOf(e); !due[got] {
+			j.now = e.At
+			j.breach("%s: the notification %q about execution %d went to %s without a reason", got.job, got.kind, got.execution, got.receiver())
+		}
+	}
+}
+
+func noticeOf(e promise.Effect) notice {
+	n := notice{e.Job, uint64(e.Execution), e.Kind, e.Own}
+	if e.Start {
+		n.kind = "before"
+	} else if n.kind == "" {
+		n.kind = "after"
+	}
+	return n
+}

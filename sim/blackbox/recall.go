@@ -1,0 +1,160 @@
+package blackbox
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/internal/reference"
+	"github.com/orrery-scheduler/orrery/sim/promise"
+)
+
+// version is the version of the state whose rules the reference has.
+const version = 7
+
+// recall is the state of a judge that only tells the reference what happened: until the state has the latest version,
+// and from a step of the cluster's time until the cluster is steady.
+type recall struct {
+	on      bool
+	current bool // the state has the latest version
+	stepped bool
+	ever    bool // runs were recalled, so that the reference does not know all that was notified
+	outbox  int  // runs that are due after their parents
+}
+
+func (j *judge) startRecall() {
+	j.recall.on, j.recall.outbox = true, len(j.ref.Follows())
+	j.ref.Recall()
+}
+
+func (j *judge) tryTakeOver() {
+	if r := &j.recall; r.on && r.current && r.outbox == 0 && (j.steady || !r.stepped) {
+		r.on, r.stepped = false, false
+		j.ref.TakeOver()
+	}
+}
+
+// recallCommit tells the reference of an entry, and reports whether that was necessary.
+func (j *judge) recallCommit(c *promise.Commit) bool {
+	if slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool { return e.GetKind() == "clock_set" }) {
+		if j.recall.stepped = true; !j.recall.on {
+			j.startRecall()
+		}
+	}
+	if !j.recall.on {
+		return false
+	}
+	for i, command := range c.Entry.GetCommands() {
+		if j.accepted(command, c.Answers[i]) && j.going() {
+			j.ref.Now = j.time(command.GetAtNs())
+			j.clock.note(j.ref.Now, c.At)
+			j.request(command, c.Answers[i])
+		}
+	}
+	if !j.going() {
+		return true
+	}
+	for _, e := range c.Events {
+		j.ref.Now = j.time(e.GetAtNs())
+		j.recallEvent(e)
+	}
+	for _, command := range c.Entry.GetCommands() {
+		for _, item := range command.GetAssign().GetItems() {
+			j.recallUnplaced(item)
+		}
+	}
+	j.ref.Now = j.now - j.clock.behind()
+	j.tryTakeOver()
+	return true
+}
+
+func (j *judge) recallEvent(e *orrerypb.Event) {
+	switch job := j.jobs[e.GetUid()]; e.GetKind() {
+	case "version_raised":
+		j.recall.current = e.GetVersion() >= version
+	case "clock_set":
+		j.ref.RecallStep(time.Duration(e.GetForNs()))
+		j.clock.recent = []stamp{{j.now, j.now - j.ref.Now - time.Duration(e.GetForNs())}}
+	case "outbox_added":
+		j.recall.outbox++
+	case "outbox_settled":
+		j.recall.outbox--
+		j.recallRun(e, reference.Chained)
+	case "job_put", "job_enabled", "job_disabled", "decided", "due_moved", "due_again":
+		j.ref.RecallDue(job, cmp.Or(j.time(e.GetNextNs()), reference.Never))
+	case "execution_created", "skipped":
+		j.recallRun(e, causes[e.GetCause()])
+	}
+	if r := j.runs[e.GetExecution()]; r != nil && r.Phase != reference.Closed {
+		j.recallChange(r, e)
+	}
+}
+
+func (j *judge) recallRun(e *orrerypb.Event, cause reference.Cause) {
+	r := j.runs[e.GetExecution()]
+	if r == nil {
+		r = j.ref.RecallRun(reference.Memory{
+			Job: j.jobs[e.GetUid()], Cause: cause, Due: j.time(e.GetDueNs()), Through: j.time(e.GetSkippedToNs()), Booking: e.GetName(),
+			Parent: j.runs[e.GetParent()], Repairs: j.runs[e.GetRepairs()],
+		})
+		j.runs[e.GetExecution()], j.ids[r], j.recall.ever = r, e.GetExecution(), true
+	}
+	if e.GetKind() == "execution_created" {
+		j.ref.RecallBirth(r, dateOf(e.GetDate()), j.backfills[e.GetBackfill()])
+	}
+}
+
+func (j *judge) recallChange(r *reference.Run, e *orrerypb.Event) {
+	attempt := e.GetAttempt()
+	switch part := j.attempts.parts[attempt.GetFence()]; e.GetKind() {
+	case "waiting":
+		j.ref.RecallPhase(r, reference.Waiting)
+	case "held":
+		j.ref.RecallPhase(r, reference.Held)
+	case "execution_updated":
+		j.ref.RecallEdit(r)
+	case "released", "left_line", "hold_ended":
+		if r.Phase != reference.Started {
+			j.ref.RecallPhase(r, reference.Queued)
+		}
+	case "execution_ready":
+		r.Cause = causes[e.GetCause()]
+		j.ref.RecallPhase(r, reference.Ready)
+	case "attempt_assigned":
+		r.Cause = causes[e.GetCause()]
+		j.expectProcess(j.ref.RecallAttempt(r, int(attempt.GetSlot()), int(attempt.GetN()), e.GetMember()), attempt.GetFence(), false)
+	case "attempt_ended", "attempt_lost":
+		if j.end(attempt.GetFence()) != nil {
+			j.ref.RecallAttemptEnd(part, outcomes[e.GetOutcome()], e.GetReason())
+		}
+	case "attempt_withdrawn":
+		if j.end(attempt.GetFence()) != nil {
+			j.ref.RecallBackoff(part, part.N-1, 0)
+		}
+	case "backoff_set":
+		j.ref.RecallBackoff(r.Parts[attempt.GetSlot()], int(attempt.GetN()), time.Duration(e.GetForNs()))
+	case "cancelling":
+		j.ref.RecallStop(r, e.GetReason())
+	case "slow":
+		j.ref.Take(reference.Subject{Kind: reference.Slow, Run: r})
+	case "execution_closed", "skipped":
+		j.ref.RecallEnd(r, outcomes[e.GetOutcome()], e.GetReason())
+	}
+}
+
+// recallUnplaced reads an assignment without members, for which there is no event.
+func (j *judge) recallUnplaced(item *orrerypb.AssignItem) {
+	r := j.runs[item.GetExecution()]
+	if r == nil || r.Phase == reference.Closed {
+		return
+	}
+	if len(item.GetSlots()) == 0 {
+		j.ref.RecallUnplaced(r, nil)
+	}
+	for _, slot := range item.GetSlots() {
+		if slot.GetPlace().GetMember() == "" && int(slot.GetSlot()) < len(r.Parts) {
+			j.ref.RecallUnplaced(r, r.Parts[slot.GetSlot()])
+		}
+	}
+}

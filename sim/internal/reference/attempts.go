@@ -1,0 +1,296 @@
+package reference
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// Part is the part of a run on one member: its attempts, one after the other.
+type Part struct {
+	Run    *Run
+	Member string // of the latest attempt
+	N      int    // how many attempts it has had
+	State  State
+
+	assigned, launched, exited time.Duration
+	retryAt, retryBy           time.Duration
+	stranded                   bool   // the member that its retry needs is gone
+	retried                    bool   // an attempt did not succeed
+	former                     string // the member of the attempt before
+	result                     Result
+	outcome                    Outcome
+	reason                     string
+}
+
+// State is the state of the latest attempt of a part.
+type State int
+
+// The states, in their order.
+const (
+	Assigned State = iota
+	Running
+	Exited // and the scheduler does not know yet
+	Idle   // the next attempt has no member yet
+	Ended
+)
+
+// Result is how a process has ended.
+type Result struct {
+	Reason  string // "": it succeeded
+	Exit    int
+	Results map[string]string
+}
+
+// Assign gives a ready run to some members. It fails if the run may not start there.
+func (s *Scheduler) Assign(r *Run, members []string) error {
+	defer s.settle(r.Job)
+	if r.Phase != Ready {
+		return errors.New("it may not start yet")
+	}
+	if r.hasDueTime() && s.Now > s.expiry(r) {
+		return errors.New("its start deadline had passed")
+	}
+	err := s.checkChoice(r, nil, members)
+	s.start(r, members)
+	return err
+}
+
+func (s *Scheduler) start(r *Run, members []string) {
+	r.Phase, r.started, r.unplaced, r.starved = Started, s.Now, false, false
+	for _, m := range members {
+		r.Parts = append(r.Parts, &Part{Run: r, Member: m, N: 1, assigned: s.Now})
+	}
+	s.notifyStart(r)
+}
+
+// RetryAt returns when the next attempt of an idle part is due at the earliest.
+func (p *Part) RetryAt() time.Duration { return p.retryAt }
+
+// Retry gives the next attempt of a part to a member. It fails if none is due, or if it may not run there.
+func (s *Scheduler) Retry(p *Part, member string) error {
+	if p.State != Idle {
+		return errors.New("no further attempt is due")
+	}
+	err := s.checkChoice(p.Run, p, []string{member})
+	if r := p.Run; r.started == 0 {
+		r.started = s.Now
+		s.notifyStart(r)
+	}
+	p.former, p.Member, p.N, p.State, p.assigned, p.stranded = p.Member, member, p.N+1, Assigned, s.Now, false
+	return err
+}
+
+// processStep says what a member must do next for an attempt.
+func (s *Scheduler) processStep(p *Part) Step {
+	r := p.Run
+	of := Subject{Job: r.Job, Run: r, Part: p}
+	_, err := r.Values()
+	switch {
+	case r.Def.Elsewhere || p.State >= Idle:
+		return step(of, Never)
+	case p.State == Exited:
+		of.Kind = Report
+		return step(of, p.exited)
+	case p.State == Running:
+		at, _ := p.Limit()
+		of.Kind, at = Kill, min(at, Never-1) // without a limit it still ends, when it will
+		return Step{of, at, min(at+r.Def.KillGrace, Never)}
+	case r.stopping != "":
+		of.Kind = Report
+		return step(of, r.stopped)
+	case s.memberIsFull(p):
+		return step(of, Never)
+	case err != nil && !r.Recalled:
+		of.Kind = Report
+		return step(of, p.assigned)
+	}
+	of.Kind = Launch
+	return step(of, p.assigned)
+}
+
+// memberIsFull reports whether an attempt must wait for a slot on the member that it was given to.
+func (s *Scheduler) memberIsFull(p *Part) bool {
+	free, limited := s.member(p.Member).Has[slots]
+	needs := func(r *Run) int { _, member := s.uses(r); return member[slots] }
+	for i := 0; limited && free >= needs(p.Run) && i < len(s.open); i++ {
+		for _, o := range s.open[i].Parts {
+			if o != p && o.Member == p.Member && (o.State == Running || o.State == Assigned && o.assigned < p.assigned) {
+				free -= needs(o.Run)
+			}
+		}
+	}
+	return limited && free < needs(p.Run)
+}
+
+// Limit returns when and why a running process gets TERM. KILL follows after the job's kill_grace.
+func (p *Part) Limit() (at time.Duration, reason string) {
+	at, reason = Never, ""
+	if p.Run.Def.Timeout > 0 {
+		at, reason = p.launched+p.Run.Def.Timeout, "timeout"
+	}
+	if p.Run.stopping != "" && p.Run.stopped < at {
+		at, reason = max(p.Run.stopped, p.launched), p.Run.stopping
+	}
+	return at, reason
+}
+
+// Exit notes that a process has ended.
+func (s *Scheduler) Exit(p *Part) { p.State, p.exited = Exited, s.Now }
+
+// lossReasons are those for which a process ends through no fault of its own.
+var lossReasons = []string{"cut_off", "shutdown", "restarted", "silent", "refused"}
+
+// Report records the end of an attempt, or that it is lost. It fails if nothing explains that end.
+func (s *Scheduler) Report(p *Part, result Result) error {
+	r, err := p.Run, p.explains(result.Reason)
+	if p.State >= Idle {
+		return errors.New("it has no attempt")
+	}
+	defer s.settle(r.Job)
+	s.free(p)
+	p.result = result
+	outcome := Failed
+	switch {
+	case result.Reason == "":
+		r.Job.trouble.succeeded(s.Now - p.assigned)
+		s.endPart(p, Succeeded, "")
+		return err
+	case result.Reason == "start_deadline":
+		s.reportMissed(r)
+		s.endPart(p, Skipped, result.Reason)
+		return err
+	case slices.Contains(lossReasons, result.Reason):
+		outcome = Lost
+	}
+	p.retried, p.outcome = true, outcome
+	switch {
+	case r.stopping != "":
+		s.endPart(p, stopOutcome(r.stopping), r.stopping)
+	case r.retries(p, outcome):
+		delay := r.Def.backoff(p.N)
+		jitter := delay * time.Duration(r.Def.Backoff.Jitter) / time.Duration(scenario.Always)
+		p.State, p.retryAt, p.retryBy = Idle, s.Now+delay-jitter, s.Now+delay+jitter
+	default:
+		s.endPart(p, outcome, result.Reason)
+	}
+	return err
+}
+
+// explains returns an error if an attempt cannot have ended for a reason.
+func (p *Part) explains(reason string) error {
+	r := p.Run
+	_, unfit := r.Values()
+	switch reason {
+	case "", "exit", "timeout":
+		if p.State == Assigned {
+			return errors.New("it had no process")
+		}
+		if reason == "timeout" && r.Def.Timeout == 0 {
+			return errors.New("it has no timeout")
+		}
+	case "user", "deadline", "replaced", "deleted":
+		if r.stopping == "" {
+			return errors.New("nothing had stopped it")
+		}
+	case "parameters":
+		if unfit == nil && !r.Recalled {
+			return errors.New("each parameter has a value")
+		}
+	case "start_deadline":
+		if r.Def.StartDeadline == 0 || p.State != Assigned {
+			return errors.New("it was not too late")
+		}
+	case "cut_off":
+		if r.Def.Delivery == scenario.AtLeastOnce {
+			return errors.New("its delivery is at least once")
+		}
+	case "silent":
+		if r.Def.OnLost == scenario.LostWaits && r.stopping == "" {
+			return fmt.Errorf("it waits for %s", p.Member)
+		}
+	}
+	return nil
+}
+
+func (r *Run) retries(p *Part, outcome Outcome) bool {
+	if p.N > r.Def.Retries || r.Job.deleted || r.superseded || p.result.Reason == "parameters" {
+		return false
+	}
+	if outcome == Lost {
+		return r.Def.RetryAfter != scenario.RetryAfterFailure && r.Def.OnLost != scenario.LostFails
+	}
+	return r.Def.RetryAfter != scenario.RetryAfterLoss
+}
+
+// backoff returns the delay after attempt n, without jitter.
+func (v *Version) backoff(n int) time.Duration {
+	delay := v.Backoff.Initial
+	for range n - 1 {
+		delay = min(delay*time.Duration(v.Backoff.Factor)/1000, v.Backoff.Max)
+	}
+	return delay
+}
+
+// Withdraw takes back an attempt that certainly never started. It uses no retry, and is placed again.
+func (s *Scheduler) Withdraw(p *Part) {
+	r := p.Run
+	defer s.settle(r.Job)
+	s.free(p)
+	p.State, p.N, p.retryAt, p.retryBy = Idle, p.N-1, s.Now, s.Now
+	p.Member = cmp.Or(p.former, p.Member)
+	switch {
+	case r.stopping != "":
+		s.endPart(p, stopOutcome(r.stopping), r.stopping)
+	case r.Job.deleted:
+		s.endPart(p, Cancelled, "deleted")
+	case r.pinned == nil && !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.N > 0 || o.State != Idle }):
+		r.Parts, r.Phase, r.ready = nil, Ready, s.Now
+		if s.followEdit(r); (r.hasDueTime() || r.Cause == Booked) && s.Now > s.expiry(r) {
+			s.expire(r)
+		} else if !s.hold(r) && r.followsMisfire() && s.Now-r.Due >= s.misfireAfter() {
+			s.miss(r)
+		}
+	}
+}
+
+// deadline returns when a run is stopped, retries included.
+func (r *Run) deadline() time.Duration {
+	if r.Def.Deadline == 0 || r.stopping != "" {
+		return Never
+	}
+	return min(r.began+r.Def.Deadline, Never)
+}
+
+// stop prevents further attempts of a run. It ends at once, unless it has processes: their ends must be known first.
+func (s *Scheduler) stop(r *Run, reason string) {
+	if r.Phase == Closed || r.stopping != "" {
+		return
+	}
+	r.stopping, r.stopped = reason, s.Now
+	switch {
+	case r.Phase != Started:
+		s.close(r, stopOutcome(reason), reason)
+	case r.Def.Elsewhere:
+		s.endPart(r.Parts[0], stopOutcome(reason), reason)
+	default:
+		s.endIdleParts(r, stopOutcome(reason), reason)
+	}
+}
+
+func stopOutcome(reason string) Outcome {
+	if reason == "deadline" {
+		return Failed
+	}
+	return Cancelled
+}
+
+func (s *Scheduler) endIdleParts(r *Run, outcome Outcome, reason string) {
+	for _, p := range where(r.Parts, func(p *Part) bool { return p.State == Idle }) {
+		s.endPart(p, outcome, reason)
+	}
+}

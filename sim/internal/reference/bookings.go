@@ -1,0 +1,107 @@
+package reference
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Booking asks for one run. Files and messages become bookings too.
+type Booking struct {
+	Key    string
+	At     time.Duration // 0: now
+	Values map[string]string
+	Member string // that has the file
+
+	date string
+}
+
+// bookings are those of one job.
+type bookings struct {
+	waiting []Booking // by time and key
+	done    map[string]bool
+}
+
+// maxBookedAhead is how many booked runs of a job may wait for members.
+const maxBookedAhead = 100
+
+// Book stores a booking. Each key runs once; before its time, the same key replaces it, and until it starts, the
+// same key with a future time does.
+func (s *Scheduler) Book(j *Job, b Booking) {
+	i := slices.IndexFunc(j.bookings.waiting, func(old Booking) bool { return old.Key == b.Key })
+	if j.bookings.done[b.Key] || i >= 0 && j.bookings.waiting[i].At <= s.Now && b.At <= s.Now {
+		return
+	}
+	s.CancelBooking(j, b.Key)
+	b.At = cmp.Or(b.At, s.Now)
+	b.date = s.dateAt(j, b.At)
+	j.bookings.waiting = append(j.bookings.waiting, b)
+	slices.SortFunc(j.bookings.waiting, func(a, b Booking) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Key, b.Key)) })
+}
+
+// CancelBooking removes a booking that waits.
+func (s *Scheduler) CancelBooking(j *Job, key string) {
+	j.bookings.waiting = slices.DeleteFunc(j.bookings.waiting, func(b Booking) bool { return b.Key == key })
+}
+
+// bookingStep says when the first booking becomes a run: once the job can start it at once, or at its start deadline,
+// to be skipped.
+func (s *Scheduler) bookingStep(j *Job) Step {
+	at := Never
+	if waiting := j.bookings.waiting; len(waiting) > 0 && !s.paused && !j.Disabled && !j.over && !s.held(j, s.Now) {
+		if s.takesBooking(j) {
+			at = waiting[0].At
+		} else if j.StartDeadline > 0 {
+			at = waiting[0].At + j.StartDeadline
+		}
+	}
+	return step(Subject{Kind: OpenBooking, Job: j}, at)
+}
+
+func (s *Scheduler) takesBooking(j *Job) bool {
+	ahead := where(j.open, func(r *Run) bool { return r.Cause == Booked && r.Phase < Started })
+	return len(where(j.open, (*Run).fills)) < j.room() && len(ahead) < maxBookedAhead
+}
+
+// openBooking turns the first booking into a run, if its step is due.
+func (s *Scheduler) openBooking(j *Job) {
+	if s.bookingStep(j).At <= s.Now {
+		s.runBooking(j)
+	}
+}
+
+// startsBooking reports whether a booking takes the room that a run of its job has just left.
+func (s *Scheduler) startsBooking(j *Job) bool {
+	failing := s.pause(j.failurePause())
+	paused := s.paused || failing != nil && failing.From == s.Now || slices.ContainsFunc(s.holds, func(h *hold) bool { return covers(h.Definition, j) })
+	return len(j.bookings.waiting) > 0 && j.bookings.waiting[0].At <= s.Now && !paused && !j.Disabled && !j.over && s.takesBooking(j)
+}
+
+func (s *Scheduler) runBooking(j *Job) {
+	b := j.bookings.take(j.bookings.waiting[0].Key)
+	r := s.create(j, Run{Cause: Booked, Due: b.At, Date: b.date, given: b.Values, prefers: b.Member})
+	if b.Member != "" && j.Everywhere {
+		r.pinned = []string{b.Member} // each member has its own files
+	}
+	switch {
+	case s.Now >= s.expiry(r):
+		s.expire(r)
+	case s.Now >= j.Expires:
+		s.close(r, Skipped, "over")
+	default:
+		s.admit(r)
+	}
+}
+
+// take removes a booking, and remembers its key.
+func (bs *bookings) take(key string) (b Booking) {
+	if i := slices.IndexFunc(bs.waiting, func(b Booking) bool { return b.Key == key }); i >= 0 {
+		b = bs.waiting[i]
+		bs.waiting = slices.Delete(bs.waiting, i, i+1)
+	}
+	if bs.done == nil {
+		bs.done = map[string]bool{}
+	}
+	bs.done[key] = true
+	return b
+}

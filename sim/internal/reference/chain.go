@@ -1,0 +1,94 @@
+package reference
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// tree is a run, and all that follow it by needs.
+type tree struct {
+	root    *Run
+	open    int    // runs and follows
+	ended   []*Run // in the order of their ends; a repair takes the place of its original
+	decided []*Job // each job follows at most once
+}
+
+// Follow is a run that is due because its parents have ended.
+type Follow struct {
+	Job     *Job
+	Parents []*Run // in the order of their ends
+
+	at       time.Duration
+	backfill *Backfill
+}
+
+// Root returns the first run of the chain.
+func (f *Follow) Root() *Run { return f.Parents[0].tree.root }
+
+// Follows returns the runs that are due after their parents, oldest first. The caller must not change the slice.
+func (s *Scheduler) Follows() []*Follow { return s.follows }
+
+// continueChain notes the end of a run in its tree. It counts only if a job needs it by then. The jobs that need only it follow at once. Jobs with
+// several needs follow when nothing else in the tree is open.
+func (s *Scheduler) continueChain(r *Run) {
+	t := r.tree
+	r.counts = r.counts && slices.ContainsFunc(s.dependents, func(j *Job) bool { return names(j.Schedule.Needs, r.Job) })
+	if t.open, t.ended = t.open-1, append(t.ended, r); r.counts {
+		s.decide(r, func(needs int) bool { return needs == 1 })
+	}
+	if t.open == 0 {
+		s.decide(r, func(needs int) bool { return needs > 1 })
+	}
+}
+
+func (s *Scheduler) decide(last *Run, among func(needs int) bool) {
+	t := last.tree
+	for _, j := range s.dependents {
+		needs := j.Schedule.Needs
+		if !among(len(needs)) || slices.Contains(t.decided, j) || len(needs) == 1 && needs[0].Job != last.Job.Name {
+			continue
+		}
+		parents := where(t.ended, func(r *Run) bool { return names(needs, r.Job) && r.counts })
+		met := len(where(needs, func(n scenario.Need) bool {
+			return slices.ContainsFunc(parents, func(r *Run) bool { return r.Job.Name == n.Job && r.endedAs(n.On) })
+		}))
+		if len(needs) == 1 && needs[0].On == scenario.OnSuccess && !last.fullSuccess() {
+			continue
+		}
+		if met == len(needs) || met > 0 && j.Schedule.Join == scenario.JoinAny {
+			t.open, t.decided = t.open+1, append(t.decided, j)
+			s.follows = append(s.follows, &Follow{Job: j, Parents: parents, at: s.Now, backfill: last.backfill})
+		}
+	}
+}
+
+// follow creates the run of a child. It keeps the date of its chain.
+func (s *Scheduler) follow(f *Follow) {
+	j, t := f.Job, f.Parents[0].tree
+	s.follows = without(s.follows, f)
+	r := s.create(j, Run{Cause: Chained, Date: t.root.Date, parents: f.Parents, tree: t, backfill: f.backfill})
+	if t.open--; f.backfill != nil {
+		f.backfill.runs = append(f.backfill.runs, r)
+	}
+	switch {
+	case f.backfill != nil && f.backfill.stopped:
+		s.close(r, Cancelled, "user")
+	case j.deleted:
+		s.close(r, Skipped, "deleted")
+	case j.Disabled:
+		s.close(r, Skipped, "disabled")
+	case j.over || s.Now >= j.Expires:
+		s.close(r, Skipped, "over")
+	case s.Now < j.StartsAt:
+		s.close(r, Skipped, "early")
+	default:
+		s.admit(r)
+	}
+}
+
+// runsAfter reports whether a job is another one, or follows it by needs.
+func (s *Scheduler) runsAfter(j, other *Job) bool {
+	return j == other || j != nil && slices.ContainsFunc(j.Schedule.Needs, func(n scenario.Need) bool { return s.runsAfter(s.named[n.Job], other) })
+}

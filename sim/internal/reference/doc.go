@@ -1,0 +1,26 @@
+// Package reference is a small sequential scheduler that says what Orrery means. It has no network, no log and no
+// leader, and imports nothing of the product. Package blackbox holds real runs against it.
+//
+// A [Scheduler] changes in two ways. Users act on it: [Scheduler.Put], [Scheduler.RunByHand], [Scheduler.Book] and so
+// on. And it takes the steps of its [Scheduler.Agenda]: a due time fires, a run starts, an attempt ends. [Play] takes
+// each step at its earliest time. A real cluster may choose the order of steps that are due together, the members, and
+// the jitter of a back-off. Everything else follows from the rules here.
+//
+// The files follow the life of a run, and are best read in this order:
+//
+//	scheduler.go  jobs, runs, and the agenda
+//	jobs.go       writing and deleting definitions
+//	due.go        due times, and those that were missed; with schedule.go, cron.go and calendar.go
+//	pauses.go     pauses of jobs and of members
+//	requests.go   runs by hand, repairs and backfills; with bookings.go and pings.go
+//	waits.go      waiting for other jobs, and while the job is paused or disabled
+//	overlap.go    waiting for the job's own runs
+//	placement.go  members, scopes and resources; with unplaced.go
+//	attempts.go   processes, time limits and retries
+//	outcome.go    how a run ends; with chain.go and values.go for what follows
+//	notify.go     notifications; with finish_by.go
+//
+// play.go and recall.go have no rules.
+//
+// All times count from [Cluster.Start]. Dates are written 2006-01-02.
+package reference

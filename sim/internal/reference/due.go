@@ -1,0 +1,170 @@
+package reference
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// dueAfter returns the first due time of a job after a time.
+func (s *Scheduler) dueAfter(j *Job, after time.Duration) time.Duration {
+	if j.Disabled || j.over {
+		return Never
+	}
+	due := s.scheduledAfter(j, after)
+	for slices.Contains(j.claimed, due) {
+		due = s.scheduledAfter(j, due)
+	}
+	return due
+}
+
+// scheduledAfter is like dueAfter, but ignores whether the job is enabled.
+func (s *Scheduler) scheduledAfter(j *Job, after time.Duration) time.Duration {
+	if j.StartsAt != 0 {
+		after = max(after, j.StartsAt-1)
+	}
+	if due := j.schedule.next(s.clockOf(j), after); due < j.Expires {
+		return due
+	}
+	return Never
+}
+
+// collectDue notes the due times that have come.
+func (s *Scheduler) collectDue(j *Job) {
+	for j.next <= s.Now && !s.recalling {
+		j.overdue, j.next = append(j.overdue, j.next), s.dueAfter(j, j.next)
+	}
+}
+
+// fireStep says when the oldest undecided due time is decided. A pause holds it if it falls into the pause, or if it
+// was missed before.
+func (s *Scheduler) fireStep(j *Job) Step {
+	due := j.undecided()
+	at := due
+	if w, held := s.pauseOfJob(j, due); held {
+		at = w.until
+	}
+	if w, held := s.pauseOfJob(j, s.Now); held && at <= s.Now && (at > due || s.Now-due >= s.misfireAfter()) {
+		at = w.until
+	}
+	if s.paused {
+		at = Never
+	}
+	return step(Subject{Kind: Fire, Job: j}, at)
+}
+
+// Fire decides the due times of a job that have come, as far as no pause holds them. Those after a given time are left
+// for a later call.
+func (s *Scheduler) Fire(j *Job, through time.Duration) {
+	s.collectDue(j)
+	for causes := s.sortOut(j); len(j.overdue) > 0 && j.overdue[0] <= through && s.fireStep(j).At <= s.Now; {
+		skipped := 0
+		for skipped < countThrough(j.overdue, through) && causes[skipped] == "" {
+			skipped++
+		}
+		if skipped == 0 {
+			s.fire(j, causes[0])
+		} else {
+			madeUp := j.Misfire == scenario.MisfireOnce && skipped < len(causes) && causes[skipped] == CatchUp && !s.held(j, j.overdue[skipped])
+			s.skipDue(j, skipped, !madeUp && !s.held(j, j.overdue[0]))
+		}
+		causes = causes[max(skipped, 1):]
+	}
+	s.settle(j)
+}
+
+// sortOut returns the cause of each overdue time's run, or "" if it is skipped. One is missed if it is too old or was
+// in a pause. Of those that follow the same policy, the latest are caught up.
+func (s *Scheduler) sortOut(j *Job) []Cause {
+	causes, later := make([]Cause, len(j.overdue)), map[window]int{}
+	for i, due := range slices.Backward(j.overdue) {
+		w, paused := s.pauseOfJob(j, due)
+		policy, age := cmp.Or(w.missed, j.Misfire), s.Now-due
+		group := window{missed: policy}
+		if policy == scenario.MisfireAll {
+			group = window{until: w.until, missed: w.missed} // each pause has its own misfire_max
+		}
+		switch {
+		case j.StartDeadline > 0 && age > j.StartDeadline:
+		case !paused && age < s.misfireAfter():
+			causes[i] = Scheduled
+		case age <= j.MisfireWindow && later[group] < j.makesUp(policy):
+			causes[i] = CatchUp
+			later[group]++
+		}
+	}
+	return causes
+}
+
+// window returns how long a missed due time may be made up for.
+func (v *Version) window() time.Duration { return min(v.MisfireWindow, cmp.Or(v.StartDeadline, Never)) }
+
+// makesUp returns how many missed due times run under a policy: the latest ones.
+func (v *Version) makesUp(policy scenario.Misfire) int {
+	switch policy {
+	case scenario.MisfireOnce:
+		return 1
+	case scenario.MisfireAll:
+		return v.MisfireMax
+	}
+	return 0
+}
+
+func countThrough(sorted []time.Duration, last time.Duration) int {
+	n, _ := slices.BinarySearch(sorted, last+1)
+	return n
+}
+
+// fire turns the oldest overdue time into a run.
+func (s *Scheduler) fire(j *Job, cause Cause) *Run {
+	due := j.overdue[0]
+	j.overdue, j.decided = j.overdue[1:], due
+	r := s.create(j, Run{Cause: cause, Due: due, Date: s.dateAt(j, due)})
+	s.stopWaitingForPings(r)
+	switch {
+	case j.Elsewhere && cause == CatchUp:
+		s.close(r, Skipped, "elsewhere")
+	case j.Elsewhere: // it waits for a ping
+	default:
+		s.admit(r)
+	}
+	return r
+}
+
+// skipDue skips the oldest n overdue times, and reports them if they count as missed. That is not an end of a run, so
+// nothing follows from it.
+func (s *Scheduler) skipDue(j *Job, n int, missed bool) {
+	r := s.create(j, Run{Cause: Scheduled, Due: j.overdue[0], Through: j.overdue[n-1]})
+	j.overdue, j.decided = j.overdue[n:], r.Through
+	if missed && !j.Elsewhere {
+		s.reportMissed(r)
+	}
+	s.close(r, Skipped, "")
+}
+
+// decideAll leaves no due time undecided, before a job changes. Those that a pause holds are skipped, unless keep is set
+// and the pause has a name.
+func (s *Scheduler) decideAll(j *Job, keep bool) {
+	s.Fire(j, s.Now)
+	if held := s.held(j, s.Now); len(j.overdue) > 0 && !(keep && held) {
+		s.skipDue(j, len(j.overdue), !held)
+	}
+}
+
+// dateAt returns the date that a run is for, if it is due or requested at a time.
+func (s *Scheduler) dateAt(j *Job, at time.Duration) string {
+	return dateOf(s.Start.Add(at).In(j.zone)).AddDate(0, 0, daysOf(j.ForDate)).Format(time.DateOnly)
+}
+
+// DueTimes returns the due times of a job in a period, without its start, that no pause holds. It assumes that no
+// definition changes.
+func (s *Scheduler) DueTimes(j *Job, after, through time.Duration) (all []time.Duration) {
+	for due := s.dueAfter(j, after); due <= through && !s.paused && !j.deleted; due = s.dueAfter(j, due) {
+		if !s.held(j, due) {
+			all = append(all, due)
+		}
+	}
+	return all
+}

@@ -1,0 +1,207 @@
+package reference
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// Put creates or edits a job. It fails for a schedule that the reference cannot read, such as one with ~.
+func (s *Scheduler) Put(def scenario.Job) (*Job, error) {
+	v := &Version{Job: s.withDefaults(def)}
+	v.several = def.Everywhere || v.count() > 1 || def.Compat == scenario.CompatDkron && v.Everywhere
+	v.zone = s.LoadZone(cmp.Or(v.Zone, s.Zone))
+	var err error
+	if v.schedule, err = readSchedule(v.Job); err != nil {
+		return nil, fmt.Errorf("job %s: %w", def.Name, err)
+	}
+	j := s.named[def.Name]
+	if j == nil {
+		j = &Job{Version: v, created: s.Now, next: Never, decided: -Never, ends: map[string]*Run{}}
+		s.jobs, s.named[def.Name] = append(s.jobs, j), j
+	}
+	s.edit(j, v)
+	if only := s.dueAfter(j, s.Now-day); only <= s.Now && only > max(j.decided, s.Now-min(s.misfireAfter(), j.window())) && j.dueOnce() && s.dueAfter(j, only) == Never && len(j.overdue) == 0 {
+		j.next = only // it has just passed, and fires late
+	}
+	return j, nil
+}
+
+// Enable enables or disables a job. Enabling catches up nothing.
+func (s *Scheduler) Enable(j *Job, enabled bool) {
+	v := *j.Version
+	v.Disabled = !enabled
+	s.edit(j, &v)
+}
+
+// edit decides what was due under the old version, and then begins the new one. Due times that a pause holds stay
+// undecided if the schedule stays.
+func (s *Scheduler) edit(j *Job, v *Version) {
+	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job))
+	j.over = j.over && v.Ephemeral && sameWork(j.Job, v.Job) && sameTimes(j.Job, v.Job)
+	j.Version, j.promises = v, promises{since: s.Now}
+	j.next = s.dueAfter(j, s.Now)
+	for _, other := range s.promising { // its chain may begin with this job
+		other.promises.next = promise{}
+	}
+	if v.Upstream() != nil && !slices.Contains(s.dependents, j) {
+		s.dependents = append(s.dependents, j)
+	}
+	if v.FinishBy != "" && !slices.Contains(s.promising, j) {
+		s.promising = append(s.promising, j)
+	}
+	for i := 0; i < len(j.open) && !s.recalling; i++ {
+		s.followEdit(j.open[i])
+	}
+	s.reviewHolds(j)
+	s.removeSpent()
+}
+
+// dueOnce reports whether a job may have a single due time.
+func (j *Job) dueOnce() bool {
+	return j.schedule.once != 0 || j.Expires != Never && (j.StartsAt != 0 || j.schedule.every > 0)
+}
+
+func sameTimes(a, b scenario.Job) bool {
+	times := func(j scenario.Job) string {
+		j.Schedule.Needs, j.Schedule.Join = nil, ""
+		return fmt.Sprint(j.Schedule, j.Zone, j.Gap, j.Repeat, j.Days, j.ForDate, j.StartsAt, j.Expires, j.Compat)
+	}
+	return times(a) == times(b)
+}
+
+// sameWork reports whether an ephemeral job is still the same task.
+func sameWork(a, b scenario.Job) bool {
+	return a.Su == b.Su && a.Elsewhere == b.Elsewhere
+}
+
+// Delete removes a job. What waits is cancelled. Running attempts finish, and nothing follows them.
+func (s *Scheduler) Delete(j *Job) {
+	s.decideAll(j, false)
+	s.remove(j)
+	s.settle(j)
+	s.removeSpent()
+}
+
+func (s *Scheduler) remove(j *Job) {
+	if j.deleted {
+		return
+	}
+	j.deleted, s.jobs, s.dependents, s.spent = true, without(s.jobs, j), without(s.dependents, j), without(s.spent, j)
+	delete(s.named, j.Name)
+	s.deletePause(j.failurePause())
+	s.windDown(j, "deleted")
+}
+
+// windDown cancels what waits in a job, and lets running attempts finish.
+func (s *Scheduler) windDown(j *Job, reason string) {
+	for _, r := range slices.Clone(j.open) {
+		if r.Phase != Started || r.Def.Elsewhere {
+			s.stop(r, reason)
+		} else if j.deleted || len(r.busyMembers()) == 0 {
+			s.endIdleParts(r, Cancelled, reason)
+		}
+		s.endBackfills()
+	}
+}
+
+// removeSpent deletes the ephemeral jobs that have succeeded, once no other job needs them.
+func (s *Scheduler) removeSpent() {
+	for _, j := range where(s.spent, func(j *Job) bool { return j.over }) {
+		if !j.deleted && !slices.ContainsFunc(s.dependents, func(other *Job) bool { return names(other.Upstream(), j) }) {
+			s.remove(j)
+			s.removeSpent()
+		}
+	}
+}
+
+func names(needs []scenario.Need, j *Job) bool {
+	return slices.ContainsFunc(needs, func(n scenario.Need) bool { return n.Job == j.Name })
+}
+
+// Define writes a calendar, a pause, a resource or a scope. It fails for a pause whose schedule the reference cannot read.
+func (s *Scheduler) Define(d scenario.Definition) error {
+	switch d.Kind {
+	case scenario.KindCalendar:
+		s.editCalendar(d.Name, d.Dates)
+	case scenario.KindPause:
+		return s.putPause(d)
+	case scenario.KindResource:
+		s.resources[d.Name] = d.Capacity
+	case scenario.KindScope:
+		s.scopes[d.Name], s.redefined = d, s.Now
+	}
+	return nil
+}
+
+// Undefine deletes what [Scheduler.Define] has written. Nothing may use it.
+func (s *Scheduler) Undefine(kind scenario.DefinitionKind, name string) {
+	switch kind {
+	case scenario.KindCalendar:
+		delete(s.calendars, name)
+	case scenario.KindPause:
+		s.deletePause(name)
+	case scenario.KindResource:
+		delete(s.resources, name)
+	case scenario.KindScope:
+		delete(s.scopes, name)
+	}
+}
+
+// editCalendar changes only the future: a due time follows the calendar of its time.
+func (s *Scheduler) editCalendar(name string, dates []string) {
+	users := where(s.jobs, func(j *Job) bool { return slices.Contains(slices.Concat(j.Days.Only, j.Days.Except), name) })
+	for _, j := range users {
+		s.collectDue(j)
+	}
+	s.calendars[name] = dates
+	for _, j := range users {
+		j.next = s.dueAfter(j, s.Now)
+	}
+	for _, j := range s.jobs {
+		j.promises.next = promise{}
+	}
+	for _, p := range s.pauses {
+		p.windows = s.windowsOf(p)
+	}
+}
+
+// withDefaults fills in what a definition leaves out.
+func (s *Scheduler) withDefaults(j scenario.Job) scenario.Job {
+	asDkron := s.Settings.DkronPlacement && j.Compat != scenario.CompatNone
+	if j.Compat = cmp.Or(j.Compat, s.Settings.Compat); j.Compat == scenario.CompatDkron {
+		asDkron = true
+		if j.Gap == "" && j.Repeat == "" {
+			j.Gap, j.Repeat = scenario.GapSkip, scenario.RepeatBoth
+		}
+		if kind := j.Schedule.Kind; kind != scenario.After && (kind != scenario.Cron || j.Schedule.Cron[0] == '@') {
+			j.Zone = "" // Dkron applies it only to cron expressions
+		}
+		j.RetryOn = cmp.Or(j.RetryOn, scenario.RetryOnSame)
+		j.Backoff = cmp.Or(j.Backoff, scenario.Backoff{Initial: time.Second / 2, Max: 10 * time.Second, Jitter: -1})
+	}
+	j.Everywhere = j.Everywhere || asDkron && !slices.ContainsFunc(j.On, func(p scenario.Place) bool { return p.Count > 0 })
+
+	j.Overlap = cmp.Or(j.Overlap, scenario.OverlapAllow)
+	if j.Ephemeral && j.Overlap == scenario.OverlapAllow {
+		j.Overlap = scenario.OverlapSkip // both runs could succeed
+	}
+	j.QueueLimit, j.History = cmp.Or(j.QueueLimit, 1), cmp.Or(j.History, 20)
+	j.Misfire, j.MisfireWindow, j.MisfireMax = cmp.Or(j.Misfire, scenario.MisfireOnce), cmp.Or(j.MisfireWindow, day), cmp.Or(j.MisfireMax, 100)
+	j.KillGrace, j.Expires = cmp.Or(j.KillGrace, 10*time.Second), cmp.Or(j.Expires, Never)
+	if j.Elsewhere {
+		j.StartDeadline, j.Deadline = cmp.Or(j.StartDeadline, time.Hour), cmp.Or(j.Deadline, day)
+		j.Misfire = scenario.MisfireSkip // nobody could ping
+	}
+
+	b := &j.Backoff
+	b.Max = cmp.Or(b.Max, max(b.Initial, 5*time.Minute))
+	b.Initial = cmp.Or(b.Initial, min(b.Max, 5*time.Second))
+	b.Factor, b.Jitter = cmp.Or(b.Factor, 2000), max(0, cmp.Or(b.Jitter, scenario.Always/10))
+	return j
+}
+
+const day = 24 * time.Hour

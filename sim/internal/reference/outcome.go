@@ -1,0 +1,96 @@
+package reference
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// endPart ends a part. With the last one the run ends, as badly as its worst part.
+func (s *Scheduler) endPart(p *Part, outcome Outcome, reason string) {
+	p.State, p.outcome, p.reason = Ended, outcome, reason
+	if r := p.Run; !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
+		worst := slices.MaxFunc(r.Parts, func(a, b *Part) int { return int(a.outcome - b.outcome) })
+		if worst.outcome >= Failed && r.stopping != "" {
+			worst.reason = r.stopping
+		}
+		s.close(r, worst.outcome, worst.reason)
+	}
+}
+
+// close ends a run, and draws the consequences.
+func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
+	j := r.Job
+	if r.Phase == Closed {
+		return
+	}
+	neverStarted := r.Phase != Started
+	r.Phase, r.Outcome, r.Reason = Closed, outcome, reason
+	s.Closed, s.open, j.open = append(s.Closed, r), without(s.open, r), without(j.open, r)
+	if r.Through != 0 {
+		return
+	}
+	if r.ended = s.Now; r.Def.Elsewhere && outcome != Skipped {
+		j.remember(r)
+	}
+	s.stirred = append(s.stirred, j)
+	cancelledBackfill := r.backfill != nil && r.backfill.cancelled && outcome == Cancelled
+	dropped := reason == "over" || cancelledBackfill && neverStarted
+	if outcome != Skipped && !dropped {
+		j.ends[r.Date] = r
+		if r.backfill != nil {
+			r.backfill.ends[dated{j, r.Date}] = r
+		}
+	}
+	if outcome == Succeeded {
+		j.succeeded = s.Now
+	}
+	s.countFailure(r)
+	s.notifyEnd(r)
+	r.counts = !j.deleted && !cancelledBackfill
+	s.continueChain(r)
+	s.keepPromises()
+	if j.Ephemeral && !j.deleted && r.fullSuccess() && sameWork(r.Def.Job, j.Job) {
+		s.spend(j)
+	}
+	if b := r.backfill; b != nil && b.stopsOnFailure && r.failed() && !b.cancelled && !s.recalling {
+		s.cancelBackfill(b, false)
+	}
+}
+
+// spend ends an ephemeral job.
+func (s *Scheduler) spend(j *Job) {
+	j.over, j.next, j.overdue = true, Never, nil
+	s.spent = append(without(s.spent, j), j)
+	s.removeSpent()
+	s.windDown(j, "over")
+}
+
+func (r *Run) failed() bool { return r.Outcome == Failed || r.Outcome == Lost }
+
+// fullSuccess reports whether a run has succeeded. By Dkron's rules, it must have done so at the first attempt.
+func (r *Run) fullSuccess() bool {
+	return r.Outcome == Succeeded && (r.Def.Compat != scenario.CompatDkron || !slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.retried }))
+}
+
+// endedAs reports whether a run has ended as another job requires.
+func (r *Run) endedAs(on scenario.Condition) bool {
+	switch on {
+	case scenario.OnAlways:
+		return true
+	case scenario.OnFailure:
+		return r.Outcome == Failed
+	case scenario.OnLoss:
+		return r.Outcome == Lost
+	}
+	return r.Outcome == Succeeded
+}
+
+// String names a run by its job, its cause and its times.
+func (r *Run) String() string {
+	if r.Due != 0 {
+		return fmt.Sprintf("the %s run of %s that was due at %v", r.Cause, r.Def.Name, r.Due)
+	}
+	return fmt.Sprintf("the %s run of %s from %v", r.Cause, r.Def.Name, r.Created.Round(moment/100))
+}

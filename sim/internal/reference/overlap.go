@@ -1,0 +1,146 @@
+package reference
+
+import (
+	"math"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// room returns how many runs of a job may be ready or started at once.
+func (j *Job) room() int {
+	switch {
+	case j.Overlap != scenario.OverlapAllow:
+		return 1
+	case j.MaxParallel > 0:
+		return j.MaxParallel
+	}
+	return math.MaxInt
+}
+
+// serial reports whether a run takes turns with others of its kind, whatever the policy, and is never skipped by it.
+func (r *Run) serial() bool { return r.Cause == CatchUp || r.Cause == Repaired }
+
+// fills reports whether a run takes up room in its job: from when it is ready until it ends.
+func (r *Run) fills() bool { return r.Phase >= Ready }
+
+// hasRoom reports whether a queued run may become ready.
+func (r *Run) hasRoom() bool {
+	filling := where(r.Job.open, (*Run).fills)
+	switch {
+	case len(filling) >= r.Job.room():
+		return false
+	case r.backfill != nil:
+		return len(where(filling, func(o *Run) bool { return o.backfill != nil })) < r.backfill.parallel
+	}
+	return !r.serial() || !slices.ContainsFunc(filling, (*Run).serial)
+}
+
+// onlyLacksRoom reports whether a run could become ready if its job had room for one more.
+func (r *Run) onlyLacksRoom() bool {
+	filling := where(r.Job.open, (*Run).fills)
+	return len(filling) >= r.Job.room() && !(r.serial() && slices.ContainsFunc(filling, (*Run).serial))
+}
+
+// enqueue applies the overlap policy, which is always that of the job's current version.
+func (s *Scheduler) enqueue(r *Run) {
+	j := r.Job
+	if r.Phase = Queued; r.backfill != nil {
+		s.promote(j)
+		return
+	}
+	r.began = s.Now
+	s.makeWay(r)
+	others := where(j.open, func(o *Run) bool { return o != r && o.Phase >= Queued && o.backfill == nil })
+	queue := where(others, func(o *Run) bool { return o.Phase == Queued && !o.serial() })
+	switch {
+	case r.hasRoom(), r.Cause == Manual && j.Compat == scenario.CompatDkron:
+		s.makeReady(r)
+	case r.hasDueTime() && j.Overlap != scenario.OverlapReplace && j.onlyLacksMembers():
+		s.applyMisfire(r)
+	case r.serial(), r.Cause == Booked && r.wasHeld:
+	case j.Overlap == scenario.OverlapSkip && len(others) == 0: // it is behind a backfill
+	case j.Overlap == scenario.OverlapSkip:
+		s.close(r, Skipped, "overlap")
+	case j.Overlap == scenario.OverlapReplace:
+		for _, o := range queue {
+			s.close(o, Skipped, "replaced")
+		}
+		for _, o := range where(others, (*Run).fills) {
+			s.stop(o, "replaced")
+		}
+	case len(queue) < j.QueueLimit:
+	case j.QueueKeep == scenario.KeepLatest:
+		for _, o := range queue[:len(queue)+1-j.QueueLimit] {
+			s.close(o, Skipped, "queue_full")
+		}
+	default:
+		s.close(r, Skipped, "queue_full")
+	}
+	s.promote(j)
+}
+
+// makeWay removes what would block a new run without running itself: runs whose members are gone end, and a run of a
+// backfill that has no member yet steps back.
+func (s *Scheduler) makeWay(r *Run) {
+	j := r.Job
+	if !r.hasRoom() {
+		for _, stranded := range where(j.open, (*Run).onlyStranded) {
+			s.giveUpParts(stranded)
+		}
+	}
+	if yielding := where(j.open, func(o *Run) bool { return o.Phase == Ready && o.backfill != nil }); len(yielding) > 0 && r.onlyLacksRoom() {
+		last := yielding[len(yielding)-1]
+		last.Phase, last.began, last.unplaced = Queued, Never, false
+	}
+}
+
+// promote makes queued runs ready, oldest first, while their job has room. Runs of backfills come last, after bookings too.
+func (s *Scheduler) promote(j *Job) {
+	queued := where(j.open, func(r *Run) bool { return r.Phase == Queued && !j.deleted })
+	for _, r := range queued {
+		if r.backfill == nil && r.hasRoom() {
+			s.makeReady(r)
+		}
+	}
+	for _, r := range queued {
+		if r.backfill == nil {
+			continue
+		}
+		for r.Phase == Queued && r.hasRoom() && s.startsBooking(j) {
+			s.runBooking(j)
+		}
+		if r.Phase == Queued && !r.hasRoom() {
+			return
+		} else if r.Phase == Queued {
+			s.makeReady(r)
+		}
+	}
+}
+
+// makeReady lets a run look for members. One that has its members already begins with a part for each, and its
+// deadline counts from now.
+func (s *Scheduler) makeReady(r *Run) {
+	r.Phase, r.ready, r.began = Ready, s.Now, min(r.began, s.Now)
+	for _, m := range r.pinned {
+		r.began = s.Now
+		r.Phase, r.Parts = Started, append(r.Parts, &Part{Run: r, Member: m, State: Idle, retryAt: s.Now, retryBy: s.Now})
+	}
+}
+
+// settle moves on the runs that can move after something has happened to some jobs. It ignores nil.
+func (s *Scheduler) settle(jobs ...*Job) {
+	if s.recalling {
+		return
+	}
+	s.stirred = append(slices.Clone(jobs), s.stirred...)
+	for again := true; again; again = len(s.stirred) > 0 {
+		for ; len(s.stirred) > 0; s.stirred = s.stirred[1:] {
+			if j := s.stirred[0]; j != nil {
+				s.promote(j)
+			}
+		}
+		s.endWaits()
+		s.endBackfills()
+	}
+}

@@ -1,0 +1,190 @@
+package reference
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// pause is a named pause.
+type pause struct {
+	scenario.Definition
+	schedule schedule
+	windows  []window // in order
+
+	resumed       time.Duration // when a window was last ended early; 0: never
+	resumedMissed scenario.Misfire
+}
+
+// window is a period in which a pause is in force.
+type window struct {
+	from, until time.Duration
+	missed      scenario.Misfire // for its due times; "": the job's misfire
+}
+
+func (w window) has(at time.Duration) bool { return w.from <= at && at < w.until }
+
+// PauseAll pauses or resumes the whole schedule. Due times that pass meanwhile follow misfire.
+func (s *Scheduler) PauseAll(paused bool) (was bool) {
+	was, s.paused = s.paused, paused
+	return was
+}
+
+// Pause is like PauseAll, and holds or frees the runs that the clock has started.
+func (s *Scheduler) Pause(paused bool) {
+	s.paused = paused
+	s.reviewHolds(s.jobs...)
+}
+
+func (s *Scheduler) putPause(d scenario.Definition) (err error) {
+	p := &pause{Definition: d}
+	if d.Cron != "" {
+		if p.schedule.crons, err = readCrons(d.Cron); err != nil {
+			return fmt.Errorf("pause %s: %w", d.Name, err)
+		}
+	}
+	if old := s.pause(d.Name); old != nil && old.String() == d.String() {
+		return nil
+	} else if old != nil && old.Cron != "" && d.Cron != "" { // a window that was resumed stays resumed
+		p.resumed, p.resumedMissed = old.resumed, old.resumedMissed
+	}
+	s.addPause(p)
+	return nil
+}
+
+func (s *Scheduler) addPause(p *pause) {
+	s.deletePause(p.Name)
+	p.windows, s.pauses = s.windowsOf(p), append(s.pauses, p)
+}
+
+func (s *Scheduler) deletePause(name string) { s.pauses = without(s.pauses, s.pause(name)) }
+
+func (s *Scheduler) pause(name string) *pause {
+	if i := slices.IndexFunc(s.pauses, func(p *pause) bool { return p.Name == name }); i >= 0 {
+		return s.pauses[i]
+	}
+	return nil
+}
+
+// Resume ends the current window of a pause. missed says what becomes of its due times; "" leaves that to the pause.
+func (s *Scheduler) Resume(name string, missed scenario.Misfire) {
+	if p := s.pause(name); p != nil {
+		p.resumed, p.resumedMissed = s.Now, missed
+		p.windows = s.windowsOf(p)
+	}
+}
+
+func (s *Scheduler) windowsOf(p *pause) (all []window) {
+	bounds := window{from: cmp.Or(p.From, -Never), until: cmp.Or(p.Until, Never), missed: p.Missed}
+	if p.Cron == "" {
+		all = []window{bounds}
+	}
+	c := clock{start: s.Start, end: s.End, zone: s.LoadZone(cmp.Or(p.Zone, s.Zone)), days: s.daysOf(p.Days, "")}
+	for from := p.schedule.next(c, -p.For); from < bounds.until; from = p.schedule.next(c, from) {
+		all = append(all, window{max(from, bounds.from), min(from+p.For, bounds.until), p.Missed})
+	}
+	for i, w := range all {
+		if p.resumed != 0 && (w.has(p.resumed) || p.Cron == "" && p.resumed < w.from) {
+			all[i].until, all[i].missed = p.resumed, cmp.Or(p.resumedMissed, w.missed)
+		}
+	}
+	return all
+}
+
+// pauseOfJob returns the window that holds a job at a time. Windows that overlap end with the last one.
+func (s *Scheduler) pauseOfJob(j *Job, at time.Duration) (window, bool) {
+	return s.pauseAt(at, func(p *pause) bool { return covers(p.Definition, j) })
+}
+
+func covers(p scenario.Definition, j *Job) bool {
+	named := slices.ContainsFunc(p.Jobs, func(pattern string) bool { ok, _ := path.Match(pattern, j.Name); return ok })
+	return p.Members == nil && (p.Jobs == nil || named) && cmp.Or(p.Scope, j.Scope) == j.Scope
+}
+
+func (s *Scheduler) held(j *Job, at time.Duration) bool {
+	_, held := s.pauseOfJob(j, at)
+	return held
+}
+
+// memberPaused reports whether a member gets no new work at a time.
+func (s *Scheduler) memberPaused(m *Member, at time.Duration) bool {
+	_, paused := s.pauseAt(at, func(p *pause) bool { return p.Members != nil && m.HasTags(p.Members) })
+	return paused
+}
+
+// lastPauseEnd returns when a window of a member has last ended.
+func (s *Scheduler) lastPauseEnd(m *Member) time.Duration {
+	last := -Never
+	for _, p := range s.pauses {
+		if i := p.windowAfter(s.Now); i > 0 && p.Members != nil && m.HasTags(p.Members) {
+			last = max(last, p.windows[i-1].until)
+		}
+	}
+	return last
+}
+
+// windowAfter returns the index of the first window that ends after a time.
+func (p *pause) windowAfter(at time.Duration) int {
+	i, _ := slices.BinarySearchFunc(p.windows, at+1, func(w window, t time.Duration) int { return cmp.Compare(w.until, t) })
+	return i
+}
+
+// pauseAt returns the window that has a time and ends last, extended by those that follow without a break. Its missed is
+// the strictest of those that have the time.
+func (s *Scheduler) pauseAt(at time.Duration, covers func(*pause) bool) (found window, ok bool) {
+	byStrictness, strictest := []scenario.Misfire{"", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip}, 0
+	for _, p := range s.pauses {
+		if i := p.windowAfter(at); i < len(p.windows) && p.windows[i].has(at) && covers(p) {
+			if strictest = max(strictest, slices.Index(byStrictness, p.windows[i].missed)); !ok || p.windows[i].until > found.until {
+				found, ok = p.windows[i], true
+			}
+		}
+	}
+	if found.missed = byStrictness[strictest]; !ok {
+		return found, false
+	}
+	if next, follows := s.pauseAt(found.until, covers); follows {
+		found.until = next.until
+	}
+	return found, true
+}
+
+// nextTurnOfPauses returns when a pause next begins or ends.
+func (s *Scheduler) nextTurnOfPauses() time.Duration {
+	next := Never
+	for _, p := range s.pauses {
+		if i := p.windowAfter(s.Now); i < len(p.windows) && p.windows[i].from > s.Now {
+			next = min(next, p.windows[i].from)
+		} else if i < len(p.windows) {
+			next = min(next, p.windows[i].until)
+		}
+	}
+	return next
+}
+
+// countFailure pauses a job after pause_after failures in a row, until a later run succeeds. Only runs that the cluster has
+// started by itself count as failures, so trying a fix never pauses a job.
+func (s *Scheduler) countFailure(r *Run) {
+	j, name := r.Job, r.Job.failurePause()
+	switch p := s.pause(name); {
+	case j.deleted:
+	case r.Outcome == Succeeded:
+		if j.failures = 0; p != nil && !r.older {
+			s.deletePause(name)
+		}
+	case r.failed() && j.PauseAfter > 0 && r.Cause != Manual && r.Cause != Repaired && r.backfill == nil:
+		if j.failures++; j.failures >= j.PauseAfter && (p == nil || p.resumed != 0) {
+			j.failures = 0
+			for _, o := range j.open {
+				o.older = slices.ContainsFunc(o.Parts, func(p *Part) bool { return p.N > 0 })
+			}
+			s.addPause(&pause{Definition: scenario.Definition{Kind: scenario.KindPause, Name: name, From: s.Now, Jobs: []string{j.Name}, Scope: j.Scope}})
+		}
+	}
+}
+
+func (j *Job) failurePause() string { return "failing-" + j.Name }

@@ -1,0 +1,395 @@
+package reference
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// Member is a machine that runs attempts.
+type Member struct {
+	Name   string
+	Server bool
+	Tags   map[string]string
+	Has    map[string]int // its resources; without "slots", it has any number of those
+	Users  []string       // that it runs jobs as
+
+	Faulty bool // it may get work, but nothing depends on that
+}
+
+// HasTags reports whether a member has all of some tags, in any case.
+func (m *Member) HasTags(tags []scenario.Place) bool {
+	return !slices.ContainsFunc(tags, func(p scenario.Place) bool { return !m.hasTag(p) })
+}
+
+func (m *Member) hasTag(p scenario.Place) bool {
+	for key, value := range m.Tags {
+		if strings.EqualFold(key, p.Key) && strings.EqualFold(value, p.Value) {
+			return true
+		}
+	}
+	return p.Key == "server" && p.Value == strconv.FormatBool(m.Server)
+}
+
+const slots = "slots"
+
+var oneSlot = map[string]int{slots: 1}
+
+// amounts are amounts of resources, by where they are: on a member, or in the cluster.
+type (
+	amounts map[site]int
+	site    struct{ member, resource string } // member is "" for the cluster
+)
+
+// uses returns what one attempt of a run needs, of the cluster and of its member.
+func (s *Scheduler) uses(r *Run) (cluster, member map[string]int) {
+	if r.Def.Uses == nil {
+		return nil, oneSlot
+	}
+	cluster, member = map[string]int{}, map[string]int{slots: 1}
+	for _, use := range r.Def.Uses {
+		n, _ := strconv.Atoi(use.Value) // the caller has checked it
+		if _, ok := s.resources[use.Name]; ok {
+			cluster[use.Name] = n
+		} else {
+			member[use.Name] = n
+		}
+	}
+	return cluster, member
+}
+
+// take adds what a run holds while it has attempts on some members. The cluster's resources count once.
+func (s *Scheduler) take(used amounts, r *Run, members []string, again bool) {
+	cluster, member := s.uses(r)
+	for name, n := range cluster {
+		if len(members) > 0 && !again {
+			used[site{"", name}] += n
+		}
+	}
+	for _, m := range members {
+		for name, n := range member {
+			used[site{m, name}] += n
+		}
+	}
+}
+
+// inUse returns what attempts hold. Nothing is held during a back-off.
+func (s *Scheduler) inUse() amounts {
+	used := amounts{}
+	for _, r := range s.open {
+		if len(r.Parts) > 0 && !r.Def.Elsewhere {
+			s.take(used, r, r.busyMembers(), false)
+		}
+	}
+	return used
+}
+
+func (r *Run) busyMembers() (all []string) {
+	for _, p := range r.Parts {
+		if p.State < Idle {
+			all = append(all, p.Member)
+		}
+	}
+	return all
+}
+
+// fits reports whether a member has enough left for an attempt of a run.
+func (s *Scheduler) fits(r *Run, m *Member, used amounts) bool {
+	_, member := s.uses(r)
+	for name, n := range member {
+		if has, limited := m.Has[name]; (limited || name != slots) && used[site{m.Name, name}]+n > has {
+			return false
+		}
+	}
+	return true
+}
+
+// lacks returns the resources of the cluster of which too little is left for a run.
+func (s *Scheduler) lacks(r *Run, used amounts) (names []string) {
+	cluster, _ := s.uses(r)
+	for name, n := range cluster {
+		if used[site{"", name}]+n > s.resources[name] && len(r.busyMembers()) == 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// matches reports whether a run may ever be on a member: by its tags, its scope and what it uses.
+func (s *Scheduler) matches(r *Run, m *Member) bool {
+	if scope, ok := s.scopes[r.Def.Scope]; ok {
+		user := scope.RunAs[0]
+		if slices.Contains(scope.RunAs, r.Def.Su) {
+			user = r.Def.Su
+		}
+		if !m.HasTags(scope.Members) || user != "any" && !slices.Contains(m.Users, user) {
+			return false
+		}
+	}
+	return m.HasTags(r.Def.On) && s.fits(r, m, nil)
+}
+
+// claim is a run or a retry that waits for members.
+type claim struct {
+	Step
+	members []*Member // among which it chooses
+	count   int       // how many of them it needs at once
+	queues  bool      // it is given to them even if they are full, and waits there
+}
+
+// claimOf returns what a ready run needs, or the next attempt of one of its parts. Faulty members are left out.
+func (s *Scheduler) claimOf(r *Run, p *Part) claim {
+	c := claim{Step: r.step(Start, r.ready), count: 1}
+	c.members = where(s.Members, func(m *Member) bool { return !m.Faulty && s.matches(r, m) && !s.memberPaused(m, s.Now) })
+	only := func(names ...string) {
+		c.members = where(c.members, func(m *Member) bool { return slices.Contains(names, m.Name) })
+	}
+	hasFile := slices.ContainsFunc(c.members, func(m *Member) bool { return m.Name == r.prefers })
+	switch {
+	case p != nil:
+		c.Step = Step{Subject{Kind: Retry, Job: r.Job, Run: r, Part: p}, p.retryAt, p.retryBy}
+		others := where(c.members, func(m *Member) bool {
+			return !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.Member == m.Name })
+		})
+		switch {
+		case r.pinsParts(), r.Def.RetryOn == scenario.RetryOnSame && p.N > 0 && slices.Contains(c.members, s.member(p.Member)):
+			only(p.Member)
+			c.queues = true
+		case r.Def.RetryOn == scenario.RetryOnSame && p.N > 0: // it waits for its member for a while
+			c.members, c.By = others, c.By+s.misfireAfter()+2*s.heartbeat()
+		case r.Def.RetryOn == scenario.RetryOnDifferent && p.N > 0 && len(others) > 0:
+			c.members = others
+		case hasFile && len(r.Parts) == 1:
+			only(r.prefers)
+		default:
+			c.members = append(others, where(c.members, func(m *Member) bool { return m.Name == p.Member })...)
+		}
+	case hasFile:
+		only(r.prefers)
+	case r.Def.Everywhere:
+		c.count, c.queues = max(len(c.members), 1), true
+	default:
+		c.count = max(min(r.Def.count(), len(c.members)), 1)
+	}
+	c.queues = c.queues && r.Def.Uses == nil
+	for _, m := range c.members {
+		c.By = max(c.By, s.lastPauseEnd(m)+s.heartbeat()) // the leader looks at pauses of members with each heartbeat
+	}
+	return c
+}
+
+// count returns on how many members a job runs, if there are so many.
+func (v *Version) count() int {
+	n := 1
+	for _, p := range v.On {
+		n = max(n, p.Count)
+	}
+	return n
+}
+
+// pinsParts reports whether each part of a run is its member's share of the work, which no other can do.
+func (r *Run) pinsParts() bool { return r.Def.Everywhere || r.pinned != nil }
+
+func (s *Scheduler) member(name string) *Member {
+	return s.Members[slices.IndexFunc(s.Members, func(m *Member) bool { return m.Name == name })]
+}
+
+// choose returns members with room for a claim, or nil if there are too few.
+func (s *Scheduler) choose(c claim, used amounts) (names []string) {
+	for _, m := range c.members {
+		if len(names) < c.count && (c.queues || s.fits(c.Run, m, used)) {
+			names = append(names, m.Name)
+		}
+	}
+	if len(names) < c.count {
+		return nil
+	}
+	return names
+}
+
+// line returns what waits for members, by priority and then by age. Backfills come last.
+func (s *Scheduler) line() (all []claim) {
+	for _, r := range s.open {
+		if r.Phase == Ready {
+			all = append(all, s.claimOf(r, nil))
+		}
+		for _, p := range r.Parts {
+			if p.State == Idle {
+				all = append(all, s.claimOf(r, p))
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b claim) int { return cmp.Compare(b.Run.rank(), a.Run.rank()) })
+	return all
+}
+
+func (r *Run) rank() int {
+	if r.backfill != nil {
+		return -1000
+	}
+	return r.Def.Priority
+}
+
+// placementSteps serves the line. A run gets everything at once or waits with nothing. What it lacks is kept from
+// those behind it, so that small runs cannot starve a large one.
+func (s *Scheduler) placementSteps() (all []Step) {
+	line := s.line()
+	if line == nil {
+		return nil
+	}
+	used := s.inUse()
+	for _, c := range line {
+		members, lacks := s.choose(c, used), s.lacks(c.Run, used)
+		switch {
+		case c.At > s.Now:
+			all = append(all, step(Subject{Kind: Wake}, c.At))
+		case s.mayWaitForFaulty(c, used):
+			s.keep(c, true, lacks, used)
+		case members != nil && lacks == nil:
+			if c.Part != nil && c.queues && !s.fits(c.Run, c.members[0], used) {
+				c.By += s.heartbeat() // it could not start there anyway
+			}
+			all = append(all, c.Step)
+			s.take(used, c.Run, members, len(c.Run.busyMembers()) > 0)
+		default:
+			all = append(all, s.unplacedStep(c))
+			if at := c.Run.began + overtakenFor; c.Run.Def.Uses != nil && at > s.Now {
+				all = append(all, step(Subject{Kind: Wake}, at))
+			}
+			s.keep(c, members == nil, lacks, used)
+		}
+	}
+	return all
+}
+
+// mayWaitForFaulty reports whether a run needs a faulty member that is full, if that is still there.
+func (s *Scheduler) mayWaitForFaulty(c claim, used amounts) bool {
+	r := c.Run
+	return !c.queues && slices.ContainsFunc(s.Members, func(m *Member) bool {
+		needed := r.Def.Everywhere && c.Part == nil || r.Def.count() > len(c.members) || m.Name == r.prefers ||
+			c.Part != nil && r.Def.RetryOn == scenario.RetryOnDifferent && len(c.members) == 1
+		return m.Faulty && needed && c.members != nil && s.matches(r, m) && !s.fits(r, m, used)
+	})
+}
+
+// overtakenFor is how long a run that lacks several things keeps none of them from others.
+const overtakenFor = time.Minute
+
+// keep marks what a run lacks as used up, unless it can never run. Once it has been overtaken for too long, that is
+// everything that it needs.
+func (s *Scheduler) keep(c claim, lacksMembers bool, lacks []string, used amounts) {
+	several := len(lacks) > 1 || len(lacks) > 0 && lacksMembers
+	if c.Run.Def.Uses == nil || len(c.members) < c.count || s.lacks(c.Run, nil) != nil ||
+		several && s.Now < c.Run.began+overtakenFor {
+		return
+	}
+	cluster, member := s.uses(c.Run)
+	if c.Run.starved = c.Run.starved || several; c.Run.starved {
+		lacksMembers = true
+		for name, n := range cluster {
+			used[site{"", name}] += n
+		}
+	}
+	for _, name := range lacks {
+		used[site{"", name}] = s.resources[name]
+	}
+	for _, m := range c.members {
+		for name, n := range member {
+			if lacksMembers {
+				used[site{m.Name, name}] += n
+			}
+		}
+	}
+}
+
+// Choose returns members that a step of the kind Start or Retry may be given to.
+func (s *Scheduler) Choose(st Subject) []string {
+	return s.choose(s.claimOf(st.Run, st.Part), s.inUse())
+}
+
+// Avoidable reports whether a step of the kind Start or Retry could be taken without the faulty members.
+func (s *Scheduler) Avoidable(st Subject) bool {
+	return !st.Run.pinsParts() && st.Run.prefers == "" && (st.Part == nil || st.Run.Def.RetryOn == "") && len(s.Choose(st)) >= st.Run.Def.count()
+}
+
+// moment is how long a decision may take to be carried out. What has changed since may be unknown to it.
+const moment = 100 * time.Millisecond
+
+// checkChoice returns an error unless a run, or the next attempt of a part, may be given to some members.
+func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
+	for _, m := range where(s.Members, func(m *Member) bool { return slices.Contains(names, m.Name) }) {
+		if !s.matches(r, m) {
+			return fmt.Errorf("%s does not match", m.Name)
+		}
+	}
+	c := s.claimOf(r, p)
+	steady := where(c.members, func(m *Member) bool { return !s.memberPaused(m, s.Now-moment) })
+	chosen := where(s.Members, func(m *Member) bool { return slices.Contains(names, m.Name) && !m.Faulty && !s.memberPaused(m, s.Now) })
+	switch {
+	case p != nil && r.pinsParts() && names[0] != p.Member:
+		return fmt.Errorf("it must stay on %s", p.Member)
+	case len(steady) == len(c.members) && slices.ContainsFunc(chosen, func(m *Member) bool { return !slices.Contains(c.members, m) }):
+		return fmt.Errorf("the choice was among %v", memberNames(c.members))
+	case p == nil && !r.Def.Everywhere && len(names) > r.Def.count():
+		return fmt.Errorf("it asks for %d", r.Def.count())
+	case len(names) < min(c.count, len(steady)), c.count > 1 && r.Def.Everywhere && len(chosen) < len(steady):
+		return fmt.Errorf("it needs %d of %v", c.count, memberNames(steady))
+	case p == nil && !c.queues && len(chosen) > 0:
+		return s.checkTurn(r, names)
+	}
+	return nil
+}
+
+// checkTurn returns an error if a run takes what one before it in the line needs. It leaves out the runs for which
+// something else has changed only a moment ago.
+func (s *Scheduler) checkTurn(r *Run, names []string) error {
+	var before, taken, after amounts
+	for _, other := range s.open {
+		ahead := other.rank() > r.rank() || other.rank() == r.rank() && other.number < r.number
+		if !ahead || other.Phase != Ready || other.ready > s.Now-moment {
+			continue
+		}
+		if before == nil {
+			before, taken, after = s.inUse(), amounts{}, s.inUse()
+			s.take(taken, r, names, false)
+			s.take(after, r, names, false)
+		}
+		c, needed := s.claimOf(other, nil), amounts{}
+		s.take(needed, other, memberNames(c.members), false)
+		changed := c.By > s.Now-moment
+		for at := range needed {
+			changed = changed || taken[at] == 0 && s.freed[at] > s.Now-moment
+		}
+		if changed || s.choose(c, before) == nil || s.lacks(other, nil) != nil {
+			continue
+		}
+		lacked := s.lacks(other, before)
+		displaced := lacked == nil && (s.choose(c, after) == nil || s.lacks(other, after) != nil)
+		starved := len(lacked) == 1 && slices.ContainsFunc(lacked, func(name string) bool { return taken[site{"", name}] > 0 })
+		if displaced || starved {
+			return fmt.Errorf("%v was before it in the line", other)
+		}
+	}
+	return nil
+}
+
+// free notes that an attempt no longer holds anything.
+func (s *Scheduler) free(p *Part) {
+	held := amounts{}
+	s.take(held, p.Run, []string{p.Member}, false)
+	for at := range held {
+		s.freed[at] = s.Now
+	}
+}
+
+func memberNames(members []*Member) (names []string) {
+	for _, m := range members {
+		names = append(names, m.Name)
+	}
+	return names
+}

@@ -1,0 +1,168 @@
+package reference
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// The rules of this package do not cover a cluster that runs a previous release, or whose time is stepped. To take over
+// from one, a scheduler is told what happened to its runs, and decides nothing itself.
+
+// Recall stops the scheduler from deciding, until [Scheduler.TakeOver]. Definitions and bookings are written as usual.
+func (s *Scheduler) Recall() {
+	s.recalling = true
+	for _, r := range s.open {
+		r.Recalled = true
+	}
+}
+
+// Memory is the creation of a run.
+type Memory struct {
+	Job          *Job
+	Cause        Cause
+	Due, Through time.Duration
+	Booking      string // its key
+	Parent       *Run   // that ended last
+	Repairs      *Run
+}
+
+// RecallRun adds a run that is queued. The caller keeps its Cause current.
+func (s *Scheduler) RecallRun(m Memory) *Run {
+	var r *Run
+	switch {
+	case m.Repairs != nil:
+		r = s.replace(m.Repairs)
+	case m.Parent != nil && m.Cause == Chained:
+		t := m.Parent.tree
+		r = s.create(m.Job, Run{Cause: m.Cause, parents: []*Run{m.Parent}, tree: t})
+		t.decided = append(t.decided, m.Job)
+	default:
+		r = s.create(m.Job, Run{Cause: m.Cause, Due: m.Due, Through: m.Through})
+	}
+	if m.Cause == Booked {
+		r.prefers = m.Job.bookings.take(m.Booking).Member
+	}
+	r.Recalled = true
+	return r
+}
+
+// RecallBirth adds the date of a run, and its backfill unless that is nil.
+func (s *Scheduler) RecallBirth(r *Run, date string, b *Backfill) {
+	if r.Date, r.backfill = date, b; b != nil {
+		b.runs = append(b.runs, r)
+	}
+	if !r.Def.Elsewhere {
+		s.RecallPhase(r, Queued)
+	}
+}
+
+// RecallPhase notes that a run that has not started is now in another phase.
+func (s *Scheduler) RecallPhase(r *Run, phase Phase) {
+	r.Phase, r.ready, r.Parts = phase, s.Now, nil
+	if phase <= Held {
+		r.began, r.unplaced, r.wasHeld = Never, false, r.wasHeld || phase == Held
+	} else if phase == Ready || r.backfill == nil {
+		r.began = min(r.began, s.Now)
+	}
+}
+
+// RecallEdit notes that a run has followed an edit of its job.
+func (s *Scheduler) RecallEdit(r *Run) { r.Def = r.Job.Version }
+
+// RecallUnplaced notes that a run, or one of its parts, has found no member in time.
+func (s *Scheduler) RecallUnplaced(r *Run, p *Part) {
+	if p != nil {
+		p.stranded = true
+	} else {
+		r.unplaced = true
+	}
+}
+
+// RecallAttempt notes that attempt n of a part was given to a member.
+func (s *Scheduler) RecallAttempt(r *Run, part, n int, member string) *Part {
+	if r.Phase != Started {
+		r.Phase, r.started, r.unplaced, r.runID = Started, s.Now, false, r.Job.pinged.RunID
+	}
+	for len(r.Parts) <= part {
+		r.Parts = append(r.Parts, &Part{Run: r, State: Idle})
+	}
+	p := r.Parts[part]
+	p.Member, p.N, p.State, p.assigned, p.stranded = member, n, Assigned, s.Now, false
+	return p
+}
+
+// RecallAttemptEnd notes the end of an attempt, which ends its part unless [Scheduler.RecallBackoff] follows.
+func (s *Scheduler) RecallAttemptEnd(p *Part, outcome Outcome, reason string) {
+	if stopping := p.Run.stopping; stopping != "" && outcome != Succeeded {
+		outcome, reason = stopOutcome(stopping), stopping
+	}
+	p.State, p.outcome, p.reason, p.retried = Ended, outcome, reason, p.retried || outcome != Succeeded
+}
+
+// RecallBackoff notes that a part has had n attempts, and that the next is due after a delay.
+func (s *Scheduler) RecallBackoff(p *Part, n int, delay time.Duration) {
+	p.State, p.N, p.retryAt, p.retryBy = Idle, n, s.Now+delay, s.Now+delay
+}
+
+// RecallStop notes that a run gets no further attempts.
+func (s *Scheduler) RecallStop(r *Run, reason string) {
+	r.stopping, r.stopped = cmp.Or(r.stopping, reason), s.Now
+	for _, p := range where(r.Parts, func(p *Part) bool { return p.State == Idle }) {
+		p.State, p.outcome, p.reason = Ended, stopOutcome(reason), reason
+	}
+}
+
+// RecallEnd notes the end of a run.
+func (s *Scheduler) RecallEnd(r *Run, outcome Outcome, reason string) {
+	s.close(r, outcome, reason)
+	for _, f := range s.follows {
+		f.Parents[0].tree.open--
+	}
+	s.follows = nil
+}
+
+// RecallDue sets the first undecided due time of a job; Never if it has none.
+func (s *Scheduler) RecallDue(j *Job, next time.Duration) {
+	j.overdue, j.next = nil, next
+	if every := j.schedule.every; every > 0 && next != Never {
+		j.created = min(j.created, next-every) // after a step back, it may have been created in the future
+		j.created -= (j.created - next%every + every) % every
+	}
+}
+
+// RecallStep notes a step of the time. Open runs keep their elapsed times, and what has fired stays decided.
+func (s *Scheduler) RecallStep(by time.Duration) {
+	for _, r := range s.open {
+		times := []*time.Duration{&r.shift, &r.Created, &r.began, &r.ready, &r.started, &r.stopped}
+		for _, p := range r.Parts {
+			times = append(times, &p.assigned, &p.launched, &p.exited, &p.retryAt, &p.retryBy)
+		}
+		for i, t := range times {
+			if i == 0 || *t != 0 && *t != Never {
+				*t += by
+			}
+		}
+	}
+	for _, r := range s.Runs {
+		if r.hasDueTime() && r.Due > s.Now+by && r.Outcome != Skipped {
+			r.Job.claimed = append(r.Job.claimed, r.Due)
+		}
+	}
+	for _, p := range where(s.pauses, func(p *pause) bool { return p.resumed > s.Now+by }) {
+		p.resumed = s.Now + by
+		p.windows = s.windowsOf(p)
+	}
+	clear(s.freed)
+}
+
+// TakeOver lets the scheduler decide again. No run may be due after its parents.
+func (s *Scheduler) TakeOver() {
+	s.recalling, s.stirred = false, nil
+	for _, j := range s.jobs {
+		if j.promises = (promises{since: s.Now}); slices.Contains(j.claimed, j.next) {
+			j.next = s.dueAfter(j, j.next)
+		}
+	}
+	s.settle(s.jobs...)
+}

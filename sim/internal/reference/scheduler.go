@@ -1,0 +1,337 @@
+package reference
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// Never is later than all times.
+const Never time.Duration = 1 << 62
+
+// Cluster is what a scheduler is given.
+type Cluster struct {
+	Start    time.Time
+	End      time.Duration                    // no time after it is asked about
+	Zone     string                           // of jobs and pauses that name none
+	LoadZone func(name string) *time.Location // must know all zones that are named
+	Settings scenario.Cluster
+	Members  []*Member
+}
+
+// Scheduler is the state of a cluster. It is not safe for concurrent use.
+type Scheduler struct {
+	Cluster
+
+	Now     time.Duration // callers set it before each call
+	Runs    []*Run        // all, in the order of their creation
+	Closed  []*Run        // in the order of their ends
+	Notices []Notice
+
+	jobs       []*Job // that exist, oldest first
+	dependents []*Job // those of them that have ever needed or waited for another
+	promising  []*Job // those that have ever had a finish_by
+	spent      []*Job // those that have ever been over
+	named      map[string]*Job
+	open       []*Run // oldest first
+	follows    []*Follow
+	backfills  []*Backfill // that have not ended
+	stirred    []*Job      // whose runs have ended since the last call of settle
+	paused     bool        // the whole schedule
+	recalling  bool        // see recall.go
+
+	calendars map[string][]string
+	pauses    []*pause
+	holds     []*hold // those of them that runs are held by: in force at the last step of the kind Hold
+	resources map[string]int
+	scopes    map[string]scenario.Definition
+	redefined time.Duration          // when a scope was last written
+	freed     map[site]time.Duration // when some of a resource was last given back
+}
+
+// New returns a scheduler without jobs.
+func New(c Cluster) *Scheduler {
+	return &Scheduler{
+		Cluster: c, named: map[string]*Job{},
+		calendars: map[string][]string{}, resources: map[string]int{}, scopes: map[string]scenario.Definition{}, freed: map[site]time.Duration{},
+	}
+}
+
+// Job is a job from its creation to its deletion. A later job of the same name is another one.
+type Job struct {
+	*Version // the current one
+
+	created time.Duration
+	reach   time.Duration // how long before its creation an interval begins
+	deleted bool
+	over    bool // it is ephemeral and has succeeded, but other jobs need it
+
+	next    time.Duration   // the first due time that has not come
+	claimed []time.Duration // those that have fired before they came: for a ping, or by a wrong clock
+	decided time.Duration   // the latest that was fired or skipped
+	overdue []time.Duration // those that have come, and are not decided
+
+	open      []*Run
+	ends      map[string]*Run // the latest on each date
+	failures  int             // in a row
+	succeeded time.Duration   // when it last did
+	bookings  bookings
+	pinged    lastPing
+	history   []*Run // of a job elsewhere, oldest first
+	trouble   trouble
+	promises  promises
+	settled   []string // the dates whose promise was kept or reported
+
+}
+
+// Version is one definition of a job, with the defaults filled in. A run follows edits until it has members.
+type Version struct {
+	scenario.Job
+	several  bool // it asks for several members itself, whatever the cluster's settings say
+	schedule schedule
+	zone     *time.Location
+}
+
+// Run is an execution, or the record of due times that were skipped together.
+type Run struct {
+	Job     *Job
+	Def     *Version
+	Cause   Cause
+	Due     time.Duration // 0: it has no due time
+	Through time.Duration // the last due time of a record of skipped ones; else 0
+	Date    string
+	Created time.Duration
+
+	Phase   Phase
+	Parts   []*Part // one for each member, once it has started
+	Outcome Outcome
+	Reason  string // of an outcome other than success, in the product's words
+
+	Recalled bool // its beginning was not seen, so its values and notifications are unknown
+
+	number     int           // its index in Runs
+	began      time.Duration // its deadline counts from here; Never while it waits for other jobs or for its backfill
+	ready      time.Duration // when it became Ready
+	started    time.Duration
+	ended      time.Duration
+	stopping   string // the reason why it gets no further attempts
+	stopped    time.Duration
+	superseded bool          // it is for a start of a machine that has started again
+	unplaced   bool          // it found no member in time
+	counts     bool          // its end may start other jobs
+	shift      time.Duration // how far the time was stepped since its creation
+	forced     bool          // a user has released it
+	wasHeld    bool
+	starved    bool // it has been overtaken for too long
+	older      bool // it had started when pause_after last paused its job
+	missed     bool
+	slow       bool
+	pinned     []string // it runs on exactly these members
+	prefers    string   // it runs on this member if it can
+	runID      string   // of its pings
+	given      map[string]string
+	results    map[string]string // that it was marked as done with
+	marks      *Run              // the run that it marks as done
+	carried    []*Part           // of a repair: the parts that had succeeded
+	repairedBy *Run
+	parents    []*Run
+	tree       *tree
+	backfill   *Backfill
+}
+
+// Cause is why a run exists, in the product's words.
+type Cause string
+
+// The causes.
+const (
+	Scheduled  Cause = "scheduled"
+	CatchUp    Cause = "catch_up"
+	Manual     Cause = "manual"
+	Chained    Cause = "chain"
+	Backfilled Cause = "backfill"
+	Booted     Cause = "boot"
+	Booked     Cause = "booking"
+	Repaired   Cause = "repair"
+	Pinged     Cause = "ping"
+)
+
+// Phase is how far a run has come.
+type Phase int
+
+// The phases, in their order.
+const (
+	Waiting Phase = iota // for other jobs, or for a ping
+	Held                 // while its job is paused or disabled
+	Queued               // behind other runs of its job
+	Ready                // for members and resources
+	Started
+	Closed
+)
+
+// Outcome is how a run, or its part on one member, has ended. Of several parts, the highest counts.
+type Outcome int
+
+// The outcomes.
+const (
+	Open Outcome = iota
+	Skipped
+	Succeeded
+	Lost
+	Failed
+	Cancelled
+)
+
+// String returns the product's word.
+func (o Outcome) String() string {
+	return [...]string{"none", "skipped", "succeeded", "lost", "failed", "cancelled"}[o]
+}
+
+// Step is something that must happen.
+type Step struct {
+	Subject
+	At time.Duration // not before; it may have passed
+	By time.Duration // not after
+}
+
+// Subject identifies a step. Fields that its kind does not need are nil.
+type Subject struct {
+	Kind   Kind
+	Job    *Job
+	Run    *Run
+	Part   *Part
+	Follow *Follow
+}
+
+// Kind is a kind of step. It completes the sentence "The scheduler must …".
+type Kind string
+
+// The kinds of steps.
+const (
+	Hold        Kind = "apply its pauses"
+	Fire        Kind = "decide its due time"
+	OpenBooking Kind = "start its booking"
+	Chain       Kind = "run it after its parents"
+	Start       Kind = "give it to a member"
+	Retry       Kind = "retry it"
+	Launch      Kind = "start its process"
+	Kill        Kind = "end its process"
+	Report      Kind = "record its end"
+	Miss        Kind = "report that it has no member"
+	Strand      Kind = "give up its member"
+	Expire      Kind = "skip it as too late"
+	Deadline    Kind = "stop it at its deadline"
+	Slow        Kind = "report it as slow"
+	Late        Kind = "report it as late"
+	Wake        Kind = "look again" // a pause begins or ends
+)
+
+func step(of Subject, at time.Duration) Step { return Step{of, at, at} }
+
+func (r *Run) step(kind Kind, at time.Duration) Step {
+	return step(Subject{Kind: kind, Job: r.Job, Run: r}, at)
+}
+
+// Agenda lists what must happen if nobody acts. Each step that is taken changes it.
+func (s *Scheduler) Agenda() []Step {
+	all := []Step{step(Subject{Kind: Wake}, s.nextTurnOfPauses()), s.holdStep()}
+	for _, j := range s.jobs {
+		all = append(all, coming(s.fireStep(j), s.bookingStep(j), s.lateStep(j))...)
+	}
+	for _, f := range s.follows {
+		all = append(all, step(Subject{Kind: Chain, Job: f.Job, Follow: f}, f.at))
+	}
+	for _, r := range s.open {
+		all = append(all, s.Timers(r)...)
+	}
+	return coming(append(all, s.placementSteps()...)...)
+}
+
+func coming(all ...Step) []Step {
+	return slices.DeleteFunc(all, func(st Step) bool { return st.At >= Never })
+}
+
+// Timers lists the steps of a run that depend on nothing but time.
+func (s *Scheduler) Timers(r *Run) []Step {
+	if r.Phase == Closed {
+		return nil
+	}
+	all := []Step{r.step(Expire, s.expiry(r)), r.step(Deadline, r.deadline()), s.slowStep(r)}
+	for _, p := range r.Parts {
+		all = append(all, s.processStep(p))
+	}
+	return coming(all...)
+}
+
+// Take takes a step that leaves no choice: none of Start, Retry, Kill and Report. See [Scheduler.Assign],
+// [Scheduler.Retry], [Scheduler.Exit] and [Scheduler.Report] for those.
+func (s *Scheduler) Take(st Subject) {
+	switch st.Kind {
+	case Hold:
+		s.applyPauses()
+	case Fire:
+		s.Fire(st.Job, s.Now)
+	case OpenBooking:
+		s.openBooking(st.Job)
+	case Chain:
+		s.follow(st.Follow)
+	case Launch:
+		st.Part.State, st.Part.launched = Running, s.Now
+	case Miss:
+		s.miss(st.Run)
+	case Strand:
+		s.strand(st.Part)
+	case Expire:
+		s.expire(st.Run)
+	case Deadline:
+		s.stop(st.Run, "deadline")
+	case Slow:
+		s.reportSlow(st.Run)
+	case Wake:
+		s.settle(s.jobs...)
+	case Late:
+		p := s.promise(st.Job)
+		_ = s.ReportLate(st.Job, p.date, p.by) // it has a promise
+	}
+	s.settle(st.Job)
+}
+
+// create adds a run, which is the root of its own tree unless it has one.
+func (s *Scheduler) create(j *Job, r Run) *Run {
+	r.Job, r.Def, r.Created, r.began, r.number = j, cmp.Or(r.Def, j.Version), s.Now, Never, len(s.Runs)
+	if r.tree == nil {
+		r.tree = &tree{root: &r}
+	}
+	r.tree.open++
+	r.Recalled = r.Recalled || r.tree.root.Recalled
+	s.Runs, s.open, j.open = append(s.Runs, &r), append(s.open, &r), append(j.open, &r)
+	return &r
+}
+
+// Job returns the job of a name, or nil.
+func (s *Scheduler) Job(name string) *Job { return s.named[name] }
+
+func (s *Scheduler) misfireAfter() time.Duration {
+	return cmp.Or(s.Settings.MisfireAfter, 10*time.Second)
+}
+
+func (s *Scheduler) heartbeat() time.Duration { return cmp.Or(s.Settings.Heartbeat, time.Second) }
+
+// where returns the elements that match, in a new slice.
+func where[T any](all []T, match func(T) bool) (some []T) {
+	for _, one := range all {
+		if match(one) {
+			some = append(some, one)
+		}
+	}
+	return some
+}
+
+// without returns the other elements. It reuses the slice.
+func without[T comparable](all []T, one T) []T {
+	if i := slices.Index(all, one); i >= 0 {
+		return slices.Delete(all, i, i+1)
+	}
+	return all
+}

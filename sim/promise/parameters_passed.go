@@ -1,0 +1,136 @@
+package promise
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// parametersPassed checks the parameters that processes got. The nearest value counts: the one given for the run, a result of
+// the last attempt of a job that it needs, the parameter of the chain's root, the default.
+func parametersPassed(t *checker) {
+	l := t.ledger()
+	if t.Opening != nil {
+		return // earlier values are not known
+	}
+	var parents map[*execution][]*execution
+	for _, x := range l.executions {
+		if x.version == nil || len(x.version.def.Params) == 0 || len(x.attempts) == 0 || !t.covers(x.job.name) {
+			continue
+		}
+		if parents == nil {
+			parents = walkChains(&checker{History: t.History}).parents
+		}
+		t.checks++
+		missing := slices.ContainsFunc(slices.Collect(maps.Keys(x.original().given)), func(name string) bool { _, declared := x.version.def.Params[name]; return !declared })
+		for name, param := range x.version.def.Params {
+			want, found := l.valueOf(x, parents[x.original()], name, param)
+			missing = missing || !found || param.Type != orrery.ParamText || param.Choices != nil // it may not fit
+			for _, p := range l.processes[x.id] {
+				if got, has := p.Params[name]; !param.Secret && !strings.Contains(cmp.Or(param.From, name), "output") && (got != want || !has || !found) {
+					t.violation(p.Started, "attempt %v of %s got %s=%q instead of %q", p.Attempt, p.Job, name, got, want)
+				}
+			}
+		}
+		if x.reason == orrery.ReasonParameters && !missing && x.source().GetSource() == "" {
+			t.violation(x.closed.at, "execution %d of %s failed at %s for its parameters, although each had a value", x.id, x.job.name, moment(x.closed.at))
+		}
+	}
+}
+
+// original returns the execution that x repairs, directly or not, or else x.
+func (x *execution) original() *execution {
+	for x.repairs != nil {
+		x = x.repairs
+	}
+	return x
+}
+
+func (l *ledger) valueOf(x *execution, parents []*execution, name string, param orrery.Param) (value string, found bool) {
+	if value, found = x.original().given[name]; found {
+		return value, true
+	}
+	for _, need := range x.version.def.Needs {
+		for _, parent := range parents {
+			if value, found = parent.results()[strings.TrimPrefix(cmp.Or(param.From, name), need.Job+".")]; found && parent.job.name == need.Job {
+				return value, true
+			}
+		}
+	}
+	if root := l.byID[x.root]; root != nil && root.version != nil && parents != nil {
+		_, declared := root.version.def.Params[name] // an edit may have removed it
+		if value, found = root.given[name]; found && (declared || !root.edited.happened()) {
+			return value, true
+		}
+		param.Default = cmp.Or(root.version.def.Params[name].Default, param.Default)
+	}
+	if param.Default == nil {
+		return "", false
+	}
+	return *param.Default, true
+}
+
+// lastAttempts returns the last attempt of each slot.
+func (x *execution) lastAttempts() map[int]*attempt {
+	last := map[int]*attempt{}
+	for _, a := range x.attempts {
+		last[a.id.Slot] = a
+	}
+	return last
+}
+
+// resultsByMember returns what the last attempts of a closed execution wrote. A repair keeps those of the members that it left out.
+func (x *execution) resultsByMember() map[string]map[string]string {
+	all := map[string]map[string]string{}
+	if x.repairs != nil && (x.marked != nil || x.onSeveral()) {
+		all = x.repairs.resultsByMember()
+	}
+	last := x.lastAttempts()
+	for slot := range len(x.chosen) {
+		if a := last[slot]; a != nil {
+			if delete(all, a.member); a.ended.before(x.closed) && len(a.result.GetResults()) > 0 {
+				all[a.member] = a.result.GetResults()
+			}
+		}
+	}
+	return all
+}
+
+func (x *execution) onSeveral() bool {
+	return len(x.chosen) > 1 || x.repairs != nil && x.repairs.onSeveral() || x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
+}
+
+// results returns what a closed execution hands on, by path. Those of several members are objects.
+func (x *execution) results() map[string]string {
+	all, objects, exit := map[string]string{}, map[string]map[string]string{}, int64(0)
+	if x.version == nil {
+		return all
+	}
+	for member, results := range x.resultsByMember() {
+		for name, value := range results {
+			if all[name] = value; x.onSeveral() {
+				if objects[name] == nil {
+					objects[name] = map[string]string{}
+				}
+				objects[name][member], all[name+"."+member] = value, value
+			}
+		}
+	}
+	for name, object := range objects {
+		text, _ := json.Marshal(object) // strings cannot fail
+		all[name] = string(text)
+	}
+	for slot, last := 0, x.lastAttempts(); slot < len(x.chosen); slot++ {
+		if a := last[slot]; a != nil {
+			exit = cmp.Or(exit, int64(a.result.GetExitCode()), a.pingedExit)
+		}
+	}
+	all["outcome"], all["exit_code"] = x.outcome.String(), strconv.FormatInt(exit, 10)
+	maps.Copy(all, x.marked.GetResults())
+	return all
+}

@@ -1,0 +1,79 @@
+package promise
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// scopesRespected checks that no attempt is placed on a member that its scope forbids, and that no process runs there, or as
+// another user than the scope's. It has its own reading of a scope.
+func scopesRespected(t *checker) {
+	l := t.ledger()
+	for _, x := range l.executions {
+		if x.version == nil || x.version.def.Scope() == "" || x.elsewhere() || !t.covers(x.job.name) {
+			continue
+		}
+		for _, a := range slices.Concat(x.attempts, x.withdrawn) {
+			t.checks++
+			if why := l.catalogAt(a.assigned).forbids(x.version, t.member(a.member)); why != "" {
+				t.violation(a.assigned.at, "attempt %v of %s was placed on %s at %s, which %s", a.id, x.job.name, a.member, moment(a.assigned.at), why)
+			}
+		}
+		for _, p := range l.processes[x.id] {
+			t.checks++
+			if why := t.processFault(x.version, p); why != "" {
+				t.violation(p.Started, "attempt %v of %s ran on %s at %s, which %s", p.Attempt, x.job.name, p.Member, moment(p.Started), why)
+			}
+		}
+	}
+}
+
+// processFault says why a process was outside its scope, or returns "". An order that was under way when the scope
+// changed may still arrive while the member's lease lasts.
+func (t *checker) processFault(v *version, p *Process) (why string) {
+	for _, c := range slices.Backward(t.ledger().catalogs) {
+		if c.at > p.Started {
+			continue
+		}
+		fault := c.forbids(v, t.member(p.Member))
+		if user := c.userOf(v); fault == "" && user != "" && user != p.User {
+			fault = "ran it as " + cmp.Or(p.User, "the agent's user") + " instead of " + user
+		}
+		if fault == "" {
+			return ""
+		}
+		if why = cmp.Or(why, fault); c.at < p.Started-t.Config.WithDefaults().LostAfter {
+			break
+		}
+	}
+	return why
+}
+
+// forbids says why the scope of a job does not admit a member, or returns "".
+func (c *catalog) forbids(v *version, m Member) string {
+	scope := c.scopes[v.def.Scope()]
+	for key, value := range scope.Members {
+		if m.Tags[key] != value {
+			return "is not a member of the scope " + scope.Name
+		}
+	}
+	if user := c.userOf(v); user != "" && !slices.Contains(strings.Split(m.RunAs, ","), user) {
+		return "lacks the user " + user
+	}
+	return ""
+}
+
+// userOf returns the user that a job must run as, or "".
+func (c *catalog) userOf(v *version) string {
+	users := c.scopes[v.def.Scope()].RunAs
+	switch su := v.def.ExecutorConfig["su"]; {
+	case len(users) == 0 || users[0] == orrery.AnyUser:
+		return ""
+	case slices.Contains(users, su):
+		return su
+	}
+	return users[0]
+}

@@ -1,0 +1,66 @@
+package script
+
+import (
+	"fmt"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// Values returns pairs as a map, nil for none.
+func Values(pairs []scenario.Pair) map[string]string {
+	return mapOf(pairs, func(p scenario.Pair) (string, string) { return p.Name, p.Value })
+}
+
+// Amounts is like Values, for amounts of resources.
+func Amounts(pairs []scenario.Pair) map[string]int64 {
+	return mapOf(pairs, func(p scenario.Pair) (string, int64) {
+		n, _ := orrery.ParseAmount(p.Value) // the parser has accepted it
+		return p.Name, n
+	})
+}
+
+// Results returns the results that an attempt of j writes, nil for none. Each value names the attempt: rows@17.0.1.
+func Results(j scenario.Job, a orrery.AttemptID) map[string]string {
+	return mapOf(j.Results, func(name string) (string, string) {
+		return name, fmt.Sprintf("%s@%d.%d.%d", name, a.Execution, a.Slot, a.N)
+	})
+}
+
+// mapOf returns a map with an entry for each element, or nil if there are none.
+func mapOf[T, V any](all []T, entry func(T) (string, V)) map[string]V {
+	if len(all) == 0 {
+		return nil
+	}
+	m := make(map[string]V, len(all))
+	for _, one := range all {
+		name, value := entry(one)
+		m[name] = value
+	}
+	return m
+}
+
+func paramsOf(params []scenario.Param) orrery.Params {
+	return mapOf(params, func(p scenario.Param) (string, orrery.Param) {
+		if p.Default == "" {
+			return p.Name, orrery.Param{From: p.From}
+		}
+		return p.Name, orrery.Param{From: p.From, Default: &p.Default}
+	})
+}
+
+func triggersOf(j scenario.Job) (all []orrery.Trigger) {
+	if j.Watches != "" {
+		all = append(all, orrery.Trigger{Kind: orrery.TriggerFile, Options: map[string]string{orrery.TriggerFile: j.Watches, "settle": scenario.Settle.String()}})
+	}
+	if j.Listens != "" {
+		all = append(all, orrery.Trigger{Kind: orrery.ExecutorKafka, Options: map[string]string{"brokerAddress": "broker.test:9092", "topic": j.Listens}})
+	}
+	return all
+}
+
+func givenOf(s scenario.Step) *orrerypb.Values {
+	return wire.FromGiven(orrery.Given{Values: Values(s.Values)})
+}

@@ -1,0 +1,218 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A panic in a command is a bug that every server hits at the same entry, and again at each start.
+// So only that command fails: the entry is rolled back and applied again without it. The answer is
+// Internal, and an event reports where it panicked.
+//
+// If a command covers many executions, only the executions on which it panics fail.
+//
+// A server that cannot apply its log still stops: see TooOld and unknownPanic.
+
+// fault describes a panic while an entry was applied.
+type fault struct {
+	at     int // index of the command; len(commands) if the panic came while saving
+	reason string
+}
+
+// execute executes the commands of an entry as one transaction.
+func (s *State) execute(commands []*orrerypb.Command) ([]*orrerypb.Answer, []*orrerypb.Event) {
+	answers := make([]*orrerypb.Answer, len(commands))
+	c := newTransaction(s, nil)
+	if f := c.execute(commands, answers, false); f != nil {
+		return s.executeAround(commands, f)
+	}
+	return answers, c.events
+}
+
+// execute executes and saves commands. If one of them panics, the state is unchanged. With saveEach
+// it saves after each command, which shows which command's records cannot be saved.
+func (c *transaction) execute(commands []*orrerypb.Command, answers []*orrerypb.Answer, saveEach bool) (f *fault) {
+	at := 0
+	if c.s.kv.bare == nil { // a bare state cannot be rolled back
+		applied := c.s.applied
+		defer func() {
+			switch reason := recover().(type) {
+			case nil:
+			case TooOld, unknownPanic:
+				panic(reason)
+			default:
+				c.s.applied = applied
+				c.undo()
+				f = &fault{at, fmt.Sprintf("%v, at %s", reason, panicLocation())}
+			}
+		}()
+	}
+	c.s.kv.update(func(t *tx) {
+		c.t = t
+		for at = range commands {
+			answers[at] = c.command(commands[at])
+			if saveEach {
+				c.flush()
+			}
+		}
+		at = len(commands)
+		c.flush()
+	})
+	c.s.endCounts.settle()
+	c.s.jobIndex.streaks.settle(&c.s.jobIndex)
+	return nil
+}
+
+// part is a command of an entry, or one item of it: a single job or execution.
+type part struct {
+	of      int // index of the command
+	command *orrerypb.Command
+}
+
+// executeAround reapplies an entry that was rolled back because of f, without the parts that panic.
+// Each pass finds one more panic, so entries without a bug cost nothing extra.
+func (s *State) executeAround(commands []*orrerypb.Command, f *fault) ([]*orrerypb.Answer, []*orrerypb.Event) {
+	parts := make([]part, len(commands))
+	for i, command := range commands {
+		parts[i] = part{i, command}
+	}
+	answers := make([]*orrerypb.Answer, len(commands))
+	var events, faults []*orrerypb.Event
+	for saveEach := false; f != nil; {
+		if f.at == len(parts) && !saveEach {
+			saveEach = true
+		} else {
+			i := min(f.at, len(parts)-1)
+			failed := parts[i]
+			smaller := split(failed)
+			if smaller == nil {
+				answers[failed.of] = refuse(orrery.Internal, "the command hit a bug and had no effect: %s", f.reason)
+				faults = append(faults, s.panicEvent(failed.command, f.reason))
+			}
+			parts = slices.Replace(parts, i, i+1, smaller...)
+		}
+		f = nil
+		if len(parts) > 0 {
+			f, events = s.executeParts(parts, answers, saveEach)
+		}
+	}
+	for _, e := range faults {
+		e.Nth = uint32(len(events))
+		events = append(events, e)
+		if len(s.faults) < faultsKept {
+			s.faults = append(s.faults, fmt.Sprintf("a command of entry %d panicked: %s", e.Index, e.Reason))
+		}
+	}
+	return answers, events
+}
+
+// faultsKept is how many panics CheckInvariants reports: the first ones.
+const faultsKept = 10
+
+// executeParts executes parts of commands, and answers those commands unless a part panics.
+func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, saveEach bool) (*fault, []*orrerypb.Event) {
+	commands := make([]*orrerypb.Command, len(parts))
+	for i, p := range parts {
+		commands[i] = p.command
+	}
+	each, c := make([]*orrerypb.Answer, len(parts)), newTransaction(s, nil)
+	if f := c.execute(commands, each, saveEach); f != nil {
+		return f, nil
+	}
+	for i, p := range parts {
+		if answers[p.of] == nil || each[i].Changed {
+			answers[p.of] = each[i]
+		}
+	}
+	return nil, c.events
+}
+
+// split returns one command for each item of a leader's command, or nil if there is at most one.
+func split(whole part) (parts []part) {
+	add := func() *orrerypb.Command {
+		c := &orrerypb.Command{AtNs: whole.command.AtNs, IssuedNs: whole.command.IssuedNs, Author: whole.command.Author, Revision: whole.command.Revision}
+		parts = append(parts, part{whole.of, c})
+		return c
+	}
+	switch body := whole.command.Body.(type) {
+	case *orrerypb.Command_Fire:
+		for _, item := range body.Fire.Items {
+			add().Body = &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{item}}}
+		}
+	case *orrerypb.Command_Assign:
+		for _, item := range body.Assign.Items {
+			add().Body = &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{item}}}
+		}
+	case *orrerypb.Command_Finish:
+		for _, item := range body.Finish.Items {
+			add().Body = &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{item}}}
+		}
+	case *orrerypb.Command_Lost:
+		for _, item := range body.Lost.Items {
+			add().Body = &orrerypb.Command_Lost{Lost: &orrerypb.Lost{Items: []*orrerypb.LostItem{item}}}
+		}
+	}
+	if len(parts) < 2 || whole.command.RequestId != "" {
+		return nil
+	}
+	return parts
+}
+
+// panicEvent returns the event for a command that panicked, with its job or execution.
+func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
+	body := c.ProtoReflect()
+	kind := body.WhichOneof(body.Descriptor().Oneofs().ByName("body")).Name()
+	run := c.GetTrigger()
+	e := &orrerypb.Event{
+		Kind: EventCommandPanicked, Index: s.index, AtNs: c.AtNs, Reason: fmt.Sprintf("%s: %s", kind, reason),
+		Job: cmp.Or(c.GetPutJob().GetJob().GetName(), c.GetDeleteJob().GetName(), c.GetSetEnabled().GetName(),
+			c.GetClearHistory().GetJob(), c.GetBook().GetRequest().GetName(), run.GetManual().GetJob(), run.GetBackfill().GetJob()),
+		Uid: cmp.Or(first(c.GetFire().GetItems()).GetUid(), run.GetChain().GetChild(), c.GetCheckFinish().GetUid(), c.GetPing().GetBase().GetUid()),
+		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetRepair().GetExecution(), c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
+			first(c.GetFinish().GetItems()).GetAttempt().GetExecution(), first(c.GetLost().GetItems()).GetAttempt().GetExecution()),
+	}
+	s.kv.view(func(t *tx) {
+		if x := loadExecution(t, e.Execution); x != nil {
+			e.Job, e.Uid = x.JobName, x.Uid
+		} else if j := loadJob(t, e.Uid); j != nil {
+			e.Job = j.Name
+		}
+	})
+	return e
+}
+
+func first[T any](items []*T) *T {
+	if len(items) == 0 {
+		return nil
+	}
+	return items[0]
+}
+
+// panicFrames is how many stack frames locate a panic.
+const panicFrames = 4
+
+// panicLocation returns the source lines that led to the current panic, innermost first. Unlike a full
+// stack trace, they are the same on all servers.
+func panicLocation() string {
+	pcs := make([]uintptr, 64)
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
+	var lines []string
+	for more := true; more && len(lines) < panicFrames; {
+		var f runtime.Frame
+		f, more = frames.Next()
+		switch {
+		case f.Function == "runtime.gopanic": // earlier frames belong to the recovery
+			lines = nil
+		case !strings.HasPrefix(f.Function, "runtime."):
+			lines = append(lines, fmt.Sprintf("%s:%d", path.Base(f.File), f.Line))
+		}
+	}
+	return strings.Join(lines, ", ")
+}

@@ -1,0 +1,154 @@
+package store
+
+import (
+	"io"
+	"time"
+
+	protobuf "google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Counters are the counters from which the state draws ids. They only grow.
+type Counters struct {
+	UID, Execution, Fence, Notification, Audit uint64
+}
+
+// Raised holds the parameters of [Raise] and [State.Adapt]: how to adapt a backup to the state that
+// it replaces. It is named after the counters that they raise, and is unrelated to raising the
+// version of Apply.
+type Raised struct {
+	Index, Term uint64    // it becomes the state after this entry
+	Above       Counters  // of the state that it replaces
+	Floor       time.Time // now: answers to earlier requests may be forgotten
+
+	// Audit is the audit log of the replaced state, which is kept.
+	Audit []*orrerypb.AuditRecord
+
+	// Pauses are those of the replaced state. They are kept, and so are those of the backup.
+	Pauses Pauses
+
+	// Work is what has already run in the replaced state, which does not run again, and its named
+	// pauses, scopes and tokens, which are kept.
+	Work Work
+
+	// SkipMissed also drops work that may have run elsewhere: all due times up to Floor, and the
+	// executions that were open. Without it, they follow each job's misfire and on_lost.
+	SkipMissed bool
+}
+
+// Pauses says what is paused.
+type Pauses struct{ Schedule, Writes bool }
+
+// Restoration describes the effects of a restore, besides replacing the state.
+type Restoration struct {
+	Pauses Pauses   // afterwards
+	Missed []Missed // by job name
+	Tokens []string // of the backup that are valid again, as scope/name; only if the cluster was empty
+}
+
+// Replaced is what [Raise] needs to know about the state that a backup replaces.
+type Replaced struct {
+	Counters Counters
+	Audit    []*orrerypb.AuditRecord // by time
+	Pauses   Pauses
+	Work     Work
+}
+
+// restoreGap is the gap above the counters of both states: the cluster that wrote the snapshot may
+// have run for another year at two thousand attempts a second. A hundred thousand restores stay
+// below 2^53, the largest exact integer in many JSON parsers.
+const restoreGap = 1 << 36
+
+// ReadCounters reads the counters from a complete snapshot. Its errors are those of
+// [State.Restore].
+func ReadCounters(from io.Reader) (Counters, error) {
+	r, err := ReadReplaced(from)
+	return r.Counters, err
+}
+
+// ReadReplaced reads what [Raise] needs from a complete snapshot. Its errors are those of
+// [State.Restore].
+func ReadReplaced(from io.Reader) (r Replaced, err error) {
+	s, err := Open()
+	if err != nil {
+		return r, err
+	}
+	defer func() { must(s.Close()) }()
+	if err := s.Restore(from); err != nil {
+		return r, err
+	}
+	rows := s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Ascending: true}}})
+	return Replaced{Counters: countersOf(s.meta), Audit: rows.Audit, Pauses: pausesOf(s.meta), Work: s.work()}, nil
+}
+
+func pausesOf(m *orrerypb.StateMeta) Pauses { return Pauses{m.Paused, m.WritesPaused} }
+
+func countersOf(m *orrerypb.StateMeta) Counters {
+	return Counters{UID: m.LastUid, Execution: m.LastExecution, Fence: m.LastFence, Notification: m.LastNotification, Audit: m.LastAudit}
+}
+
+// Raise copies a backup, and adapts the copy with [State.Adapt] so that it can replace a cluster's
+// state. It raises the counters of ids, not the version of Apply. On error the output is unusable;
+// the error is that of [State.Restore], or that of writing.
+func Raise(to io.Writer, from io.Reader, as Raised) error {
+	s, err := Open()
+	if err != nil {
+		return err
+	}
+	defer func() { must(s.Close()) }()
+	if err := s.Restore(from); err != nil {
+		return err
+	}
+	s.Adapt(as)
+	snapshot := s.Snapshot()
+	defer snapshot.Close()
+	_, err = snapshot.WriteTo(to)
+	return err
+}
+
+// Adapt changes a state that was read from a backup so that it can replace another one. It
+// raises the counters far above those of both states: ids of jobs, executions and attempts never
+// collide, and a request whose answer only the other state knew does not run again. Neither do
+// jobs whose only due time has passed, as they may have run since the backup.
+func (s *State) Adapt(as Raised) Restoration {
+	m := protobuf.CloneOf(s.meta)
+	m.LastUid = restoreGap + max(m.LastUid, as.Above.UID)
+	m.LastExecution = restoreGap + max(m.LastExecution, as.Above.Execution)
+	m.LastFence = restoreGap + max(m.LastFence, as.Above.Fence)
+	m.LastNotification = restoreGap + max(m.LastNotification, as.Above.Notification)
+	m.LastAudit = restoreGap + max(m.LastAudit, as.Above.Audit)
+	m.RequestFloorNs = max(m.RequestFloorNs, as.Floor.UnixNano())
+	m.Paused = m.Paused || as.Pauses.Schedule
+	m.WritesPaused = m.WritesPaused || as.Pauses.Writes
+	s.meta, s.index, s.term = m, as.Index, as.Term
+	s.keepAudit(as.Audit)
+	tokens := s.keepAccess(as)
+	missed := s.settleMissed(as)
+	return Restoration{Pauses: pausesOf(s.meta), Missed: missed, Tokens: tokens}
+}
+
+// keepAudit merges the audit log of another state. Rows that both have are kept once; a row
+// with the number of a different one gets a new number.
+func (s *State) keepAudit(rows []*orrerypb.AuditRecord) {
+	taken := make(map[uint64]bool)
+	s.kv.update(func(t *tx) {
+		t.scan(auditSpace, "", func(key, _ string) bool {
+			taken[lastNumber(key)] = true
+			return true
+		})
+		for _, row := range rows {
+			if _, both := t.get(auditKey(row.AtNs, row.Id)); both {
+				continue
+			}
+			if taken[row.Id] {
+				s.meta.LastAudit++
+				row.Id = s.meta.LastAudit
+			}
+			t.put(auditKey(row.AtNs, row.Id), encode(row))
+		}
+		for t.kv.count(auditSpace) > auditKept {
+			t.del(firstKey(t, auditSpace))
+		}
+	})
+}

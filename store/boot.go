@@ -1,0 +1,138 @@
+package store
+
+import (
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// The state stores the last known boot of each member, whether or not an @reboot job was due. So
+// each boot is handled once under any leader, and jobs written later do not run for it.
+
+// recordBoot records the boot of a member's machine, and runs its @reboot jobs. An empty boot id
+// removes a member that has left for good.
+func (c *transaction) recordBoot(b *orrerypb.Boot) *orrerypb.Answer {
+	key := bootKey(b.GetPlace().GetMember())
+	noted := lastBoot(c.t, key)
+	switch {
+	case noted == b.Boot:
+		return unchanged()
+	case b.Boot == "":
+		c.t.del(key)
+		return &orrerypb.Answer{Changed: true}
+	case c.meta.Paused && !c.s.knobs["ignore-pause"]:
+		return outdated("the scheduler is paused: no job runs because a machine has started")
+	}
+	for _, base := range b.Jobs {
+		if j := c.job(base.Uid); j == nil || j.Deleted || j.Disabled || j.Over || j.Version != base.Version {
+			return outdated("a job changed that was to run because a machine has started")
+		}
+	}
+	if !c.s.knobs["forget-starts"] {
+		c.t.put(key, encode(&orrerypb.Boot{Place: &orrerypb.Place{Member: b.Place.Member}, Boot: b.Boot}))
+	}
+	for i, base := range b.Jobs {
+		c.runOnBoot(c.job(base.Uid), b.Place, c.dateAt(b.Dates, i))
+	}
+	return &orrerypb.Answer{Changed: true}
+}
+
+// runOnBoot runs a job on the member that booted. It does not queue, as it would run long after
+// the boot.
+func (c *transaction) runOnBoot(j *job, place *orrerypb.Place, date int32) {
+	x := c.newExecution(j, orrery.CauseBoot)
+	x.Date = date
+	c.emitCreated(x)
+	c.endEarlierBoot(j, place.Member)
+	c.makeWay(j, laneCurrent)
+	if c.mayStartAnother(j, laneCurrent) {
+		if len(j.def.Job.Uses) > 0 {
+			x.Members = []string{place.Member} // it waits there for its resources
+		}
+		c.start(x, []*orrerypb.Place{place})
+		return
+	}
+	c.skip(x, orrery.ReasonOverlap, c.oldestOpen(j))
+}
+
+// endEarlierBoot ends executions of a member's earlier boot that wait for a retry: the job runs
+// for the new boot instead.
+func (c *transaction) endEarlierBoot(j *job, member string) {
+	if !c.raisedTo(versionStranded) {
+		return
+	}
+	for _, id := range openIDs(c.t, j.Uid) {
+		if x := c.execution(id); isForBoot(x, member) && !isRunning(x.ExecutionRecord) {
+			c.giveUp(x)
+		}
+	}
+}
+
+// bootedSince reports whether the job has run for a later boot than the one that x is for.
+func (c *transaction) bootedSince(x *execution) bool {
+	if !c.raisedTo(versionStranded) || orrery.CauseKind(x.Cause) != orrery.CauseBoot {
+		return false
+	}
+	for _, id := range append(openIDs(c.t, x.Uid), pastIDs(c.t, x.Uid)...) {
+		if id > x.Id && isForBoot(c.execution(id), x.Slots[0].Member) {
+			return true
+		}
+	}
+	return false
+}
+
+// isForBoot reports whether an execution runs because a member's machine booted.
+func isForBoot(x *execution, member string) bool {
+	return x != nil && orrery.CauseKind(x.Cause) == orrery.CauseBoot && len(x.Slots) > 0 && x.Slots[0].Member == member
+}
+
+// lastBoot returns the last recorded boot of a member, or "".
+func lastBoot(t *tx, key string) string { return load[orrerypb.Boot](t, key).GetBoot() }
+
+// onBootText occurs in every schedule that is due at boot; the scheduler interprets it.
+const onBootText = "@reboot"
+
+// NewStarts compares boot ids, by member, with the state. news has the members whose boot is not
+// recorded yet. jobs are the enabled @reboot jobs; finding them is expensive, so it is only done
+// if there are new boots and the schedule is not paused. noted lists the members with a recorded
+// boot. All are empty if the state's version has no @reboot.
+func (s *State) NewStarts(starts map[string]string) (news map[string]bool, jobs []*Definition, noted []string) {
+	news = make(map[string]bool)
+	if s.meta.Version < versionBoot {
+		return news, nil, nil
+	}
+	s.kv.view(func(t *tx) {
+		for member, boot := range starts {
+			if lastBoot(t, bootKey(member)) != boot {
+				news[member] = true
+			}
+		}
+		t.scan(bootSpace, "", func(key, _ string) bool {
+			noted = append(noted, strings.TrimPrefix(key, bootSpace))
+			return true
+		})
+		if len(news) > 0 && !s.meta.Paused {
+			jobs = s.onBoot(t)
+		}
+	})
+	return news, jobs, noted
+}
+
+// onBoot returns the enabled jobs whose schedule contains @reboot, by name.
+func (s *State) onBoot(t *tx) (jobs []*Definition) {
+	t.scan(nameSpace, "", func(_, value string) bool {
+		uid := parseNumber(value)
+		state, _ := t.get(jobKey(uid))
+		if peekNumber(state, stateDisabled) != 0 || peekNumber(state, stateOver) != 0 {
+			return true
+		}
+		version := peekNumber(state, stateVersion)
+		record, _ := t.get(defKey(uid, version))
+		if strings.Contains(peekBytes(peekBytes(record, recordJob), jobSchedule), onBootText) {
+			jobs = append(jobs, s.withSchedule(t, uid, version))
+		}
+		return true
+	})
+	return jobs
+}

@@ -1,0 +1,140 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// The kinds of events, a closed list. Besides the fields listed here, each event has an index, its
+// position among the events of its entry, and a stamp. An event about a job has the job, uid, version
+// and scope, and one about an execution also its cause and its backfill.
+const (
+	EventJobPut      = "job_put"      // next
+	EventJobDeleted  = "job_deleted"  // reason: over, if no client requested it
+	EventJobOver     = "job_over"     // ephemeral and done; stays for jobs that need it, and is not due
+	EventJobEnabled  = "job_enabled"  // next
+	EventJobDisabled = "job_disabled" //
+
+	EventDecided = "decided" // the head due was decided; next, number of fires, and skips: due to skipped_to, reason, name of the pause
+
+	EventDueMoved   = "due_moved"   // the head moved from due to next, because of newer zone data, a new zone of the cluster, or a calendar
+	EventPassedOver = "passed_over" // part of a decision that had fired early: due and cause, or due, skipped_to and reason
+	EventRanEarly   = "ran_early"   // the due times from due to skipped_to have fired, and are ahead again after a step of the time
+	EventDueAgain   = "due_again"   // on request, the head moved from due back to next, and early runs are repeated
+	EventJobHeld    = "job_held"    // the head due waits until next, for the pause name
+
+	EventCalendarPut     = "calendar_put"     // name, version
+	EventCalendarDeleted = "calendar_deleted" // name, version
+	EventPausePut        = "pause_put"        // or resumed: name, version
+	EventPauseDeleted    = "pause_deleted"    // name, version; reason: over, if no client requested it
+	EventResourcePut     = "resource_put"     // name, version
+	EventResourceDeleted = "resource_deleted" // name, version
+	EventScopePut        = "scope_put"        // name, version
+	EventScopeDeleted    = "scope_deleted"    // name, version
+	EventWatchesChanged  = "watches_changed"  // triggers on files or brokers, or secrets that they may use
+
+	EventBooked           = "booked"            // name: the key, due; reason: replaced
+	EventBookingCancelled = "booking_cancelled" // name: the key
+	EventBookingsDue      = "bookings_due"      // a booking of the job can start at next, which is earlier than before
+
+	EventExecutionCreated = "execution_created" // execution, due, date, parent, root
+	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank; lined, if it uses resources
+	EventLeftLine         = "left_line"         // it no longer waits for resources, or for other ones
+	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
+	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause, lined
+	EventCancelling       = "cancelling"        // no further attempts: reason
+	EventMissed           = "missed"            // it did not start in time, and still may: reason, due, skipped_to
+	EventWatched          = "watched"           // it started, and is reported if it takes longer than for_ns
+	EventSlow             = "slow"              // it takes longer than for_ns
+
+	EventWaiting  = "waiting"  // it waits for other jobs: due, date
+	EventReleased = "released" // that wait, or the one for its turn in a backfill, is over: due, date
+
+	EventHeld             = "held"              // it does not start while its job is paused or disabled: reason, name of the pause
+	EventHoldEnded        = "hold_ended"        //
+	EventForced           = "forced"            // a person has released it; the end of its wait follows
+	EventExecutionUpdated = "execution_updated" // it has no members yet, and follows an edit of its job: version
+
+	EventBackfillStarted   = "backfill_started"   // backfill, its first job, count
+	EventBackfillCancelled = "backfill_cancelled" // backfill, its first job
+	EventBackfillEnded     = "backfill_ended"     // likewise; all its executions are closed
+
+	EventFinishWatched = "finish_watched" // the job's finish_by is checked at next, or never: date
+	EventLate          = "late"           // it cannot hold: date, due: the promised time, next: the expected end, reason: the culprit
+
+	EventAttemptAssigned = "attempt_assigned" // attempt, member, incarnation
+	EventAttemptEnded    = "attempt_ended"    // outcome, reason; late: without any other effect
+	EventAttemptLost     = "attempt_lost"     // reason
+	EventBackoffSet      = "backoff_set"      // for_ns, of the attempt that ended
+
+	EventAttemptWithdrawn = "attempt_withdrawn" // it never started, and its slot is placed again: reason
+	EventAttemptOrphaned  = "attempt_orphaned"  // another machine has its member's name, and it may still run
+	EventAttemptFound     = "attempt_found"     // its own machine has the name again
+
+	EventOutboxAdded   = "outbox_added"   // a chain decision is due: job is the child; parent, root
+	EventOutboxSettled = "outbox_settled" // it was carried out: execution, parent, root
+
+	EventNotificationDropped = "notification_dropped" // execution, notification: the outbox was full
+
+	EventPaused           = "paused"          // due times are not fired
+	EventUnpaused         = "unpaused"        //
+	EventWritesPaused     = "writes_paused"   // jobs are neither created nor changed
+	EventWritesUnpaused   = "writes_unpaused" //
+	EventConfigSet        = "config_set"
+	EventClockSet         = "clock_set"         // the leader's time was set forward by for_ns, or back
+	EventVersionRaised    = "version_raised"    // version
+	EventHistoryForgotten = "history_forgotten" // count
+	EventHistoryCleared   = "history_cleared"   // count
+	EventSecretSet        = "secret_set"        // or replaced
+	EventSecretRemoved    = "secret_removed"    //
+	EventTokensRevoked    = "tokens_revoked"    // or logins: count
+
+	EventCommandPanicked = "command_panicked" // a bug: the command had no effect. reason, and its job or execution
+)
+
+// emit adds an event.
+func (c *transaction) emit(e *orrerypb.Event) {
+	if c.s.bug != nil {
+		c.s.bug(e)
+	}
+	e.Index, e.Nth, e.AtNs = c.s.index, uint32(len(c.events)), c.at
+	c.events = append(c.events, e)
+}
+
+// emitJob adds an event about a job.
+func (c *transaction) emitJob(j *job, e *orrerypb.Event) {
+	e.Job, e.Uid, e.Version, e.Scope = j.Name, j.Uid, j.Version, j.Scope
+	c.emit(e)
+}
+
+// emitExecution adds an event about an execution, with its cause, under the version it fired
+// under.
+func (c *transaction) emitExecution(x *execution, e *orrerypb.Event) {
+	e.Job, e.Uid, e.Version, e.Execution, e.Cause = x.JobName, x.Uid, x.JobVersion, x.Id, x.Cause
+	e.Backfill, e.Scope = x.Backfill, x.Scope
+	c.emit(e)
+}
+
+func (c *transaction) emitCreated(x *execution) {
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, DueNs: x.DueNs, Date: x.Date, Parent: x.Parent, Root: x.Root, Repairs: x.Repairs, Name: x.Booking})
+}
+
+func (c *transaction) emitReady(x *execution) {
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: len(x.def.Job.Uses) > 0})
+}
+
+// emitAttempt adds an event about the current or an earlier attempt of a slot.
+func (c *transaction) emitAttempt(x *execution, slot int, a *orrerypb.AttemptRecord, e *orrerypb.Event) {
+	e.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(slot), N: a.N, Fence: a.Fence}
+	e.Member, e.Outcome, e.Reason = a.Member, a.Outcome, a.Reason
+	c.emitExecution(x, e)
+}
+
+func (c *transaction) emitClosed(x *execution) {
+	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Date: x.Date, Root: x.Root}
+	if x.Outcome == uint32(orrery.OutcomeSkipped) {
+		e.Kind, e.SkippedToNs, e.Parent, e.Name = EventSkipped, x.SkippedToNs, x.Blocker, x.Pause
+		e.Lined = x.def != nil && len(x.def.Job.Uses) > 0
+	}
+	c.emitExecution(x, e)
+}

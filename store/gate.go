@@ -1,0 +1,146 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Every execution passes the conditions of package gate in one order. Where it stands is in its record, and [gate.WaitOf]
+// reads it there.
+//
+//	admit ──▶ wait_for ──▶ pause, disabled ──▶ overlap ──▶ resources, scope, member ──▶ first attempt
+//	          wait.go      hold.go ◀──────────────┴───────────────┘ a hold takes it back
+
+// admit is the only way in for a new execution. If it may start, it is assigned to the given members, if there are any.
+// admit reports whether it used them.
+func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) bool {
+	c.emitCreated(x)
+	defer c.admitting(j)()
+	return !c.admitElsewhere(j, x) && !c.shed(j, x) && !c.await(j, x) && !c.holdRun(j, x) && c.enter(j, x, members)
+}
+
+// sourceOf returns where an execution comes from. Those for a boot or a ping count as a person's: nothing holds them.
+func sourceOf(x *orrerypb.ExecutionRecord) gate.Source {
+	switch cause := orrery.CauseKind(x.Cause); {
+	case x.Backfill != 0, cause == orrery.CauseBackfill:
+		return gate.Backfill
+	case cause == orrery.CauseScheduled:
+		return gate.DueTime
+	case cause == orrery.CauseCatchUp:
+		return gate.CatchUp
+	case cause == orrery.CauseChain:
+		return gate.Chain
+	case cause == orrery.CauseRepair:
+		return gate.Repair
+	case cause == orrery.CauseBooking && x.Source != "":
+		return gate.Trigger
+	case cause == orrery.CauseBooking:
+		return gate.Booking
+	}
+	return gate.Person
+}
+
+// shed keeps the runs of a job from piling up, and reports whether it has skipped the new one.
+func (c *transaction) shed(j *job, x *execution) bool {
+	switch source := sourceOf(x.ExecutionRecord); {
+	case !c.raisedTo(versionGate):
+		return false
+	case source == gate.Chain:
+		return c.shedChained(j, x)
+	case source != gate.DueTime, len(j.def.Job.Uses) == 0, j.def.Job.StartDeadline > 0, j.Open-j.Waiting < gate.MaxInLine, c.s.knobs["pile-up"]:
+		return false
+	}
+	inLine := slices.DeleteFunc(openIDs(c.t, j.Uid), func(id uint64) bool {
+		other := c.execution(id)
+		return !other.Ready || sourceOf(other.ExecutionRecord) != gate.DueTime
+	})
+	if len(inLine) < gate.MaxInLine {
+		return false
+	}
+	c.reportMissed(j, x, orrery.ReasonPiledUp)
+	c.skip(x, orrery.ReasonPiledUp, inLine[0])
+	return true
+}
+
+// shedChained applies the missed of a pause to the chained runs that come in it. The latest ones stay.
+func (c *transaction) shedChained(j *job, x *execution) bool {
+	h := c.pauseOf(j, x)
+	if h == nil {
+		return false
+	}
+	held := slices.DeleteFunc(allIDs(c.t, lanePrefix(j.Uid, laneHeld)), func(id uint64) bool { return sourceOf(c.execution(id).ExecutionRecord) != gate.Chain })
+	switch orrery.Missed(h.Missed) {
+	case orrery.MissedSkip:
+		c.skipPaused(x, h)
+		return true
+	case orrery.MissedOnce:
+		for _, id := range held {
+			c.skipPaused(c.execution(id), h)
+		}
+	default:
+		for _, id := range held[:max(0, len(held)+1-gate.MaxHeld)] {
+			c.reportMissed(j, c.execution(id), orrery.ReasonPiledUp)
+			c.skip(c.execution(id), orrery.ReasonPiledUp, 0)
+		}
+	}
+	return false
+}
+
+func (c *transaction) skipPaused(x *execution, h *orrerypb.Hold) {
+	x.Pause = h.Pause
+	c.skip(x, orrery.ReasonPaused, 0)
+}
+
+// followEdit applies a new version of a job to its executions that have no members yet.
+func (c *transaction) followEdit(j *job) {
+	if !c.raisedTo(versionGate) {
+		return
+	}
+	for _, id := range openIDs(c.t, j.Uid) {
+		if x := c.execution(id); c.update(j, x) && x.Ready {
+			c.emitReady(x)
+		}
+	}
+	c.reviewHolds(j)
+}
+
+// update moves an execution without members to the current version of its job, and reports whether that is another one.
+// It keeps its due time, its date and its values.
+func (c *transaction) update(j *job, x *execution) bool {
+	former := x.JobVersion
+	if former == j.Version || len(x.Slots) > 0 || x.Elsewhere || j.def.Job.Elsewhere() || c.s.knobs["keep-old-version"] {
+		return false
+	}
+	c.leaveLine(x)
+	x.def, x.JobVersion, x.Scope, x.Inherited = j.def, j.Version, j.Scope, c.inherit(j, x.Inherited)
+	if x.Revision++; x.Backfill == 0 {
+		x.Rank = rankOf(j.def.Job.Priority)
+	}
+	c.save(x)
+	c.releaseVersion(j, former)
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionUpdated})
+	return true
+}
+
+// force lets an execution that waits for other jobs, or is held, go on.
+func (c *transaction) force(command *orrerypb.Release) *orrerypb.Answer {
+	x := c.execution(command.Execution)
+	if x == nil {
+		return refusal(noExecution(command.Execution))
+	}
+	if wait := gate.WaitOf(x.ExecutionRecord); wait != gate.ForJobs && !wait.Held() {
+		return refuse(orrery.Conflict, "execution %d does not wait for other jobs, a pause or its job to be enabled; only those waits can be released", x.Id)
+	}
+	j := c.job(x.Uid)
+	x.Forced = true
+	c.emitExecution(x, &orrerypb.Event{Kind: EventForced})
+	if awaitsJobs(x.ExecutionRecord) {
+		c.endWait(j, x)
+	} else {
+		c.endHold(j, x)
+	}
+	return createdExecution(j, x)
+}

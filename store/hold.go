@@ -1,0 +1,177 @@
+package store
+
+import (
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// While a job is paused or disabled, its executions without members are held in a lane of their own, where the overlap
+// policy does not see them. Apply computes no times, so the leader tells it which pauses are in force, before it proposes
+// any start.
+
+// holdCache is the decoded record of the pauses in force.
+type holdCache struct {
+	record string
+	holds  []*orrerypb.Hold
+}
+
+// holds returns the pauses in force. They are shared and must not be modified.
+func (s *State) holds(t *tx) []*orrerypb.Hold {
+	if s.catalog == nil {
+		return nil
+	}
+	if record, _ := t.get(inForceKey); record != s.holdCache.record {
+		decoded := new(orrerypb.Holds)
+		decode(record, decoded)
+		s.holdCache = holdCache{record, decoded.Holds}
+	}
+	return s.holdCache.holds
+}
+
+// HasHolds reports whether a pause of jobs is in force, according to the last leader that said so.
+func (s *State) HasHolds() (some bool) {
+	s.kv.view(func(t *tx) { some = len(s.holds(t)) > 0 })
+	return some
+}
+
+// Holds returns the pauses of jobs that are in force at a time, and when that changes next; zero is never.
+func (c *Catalog) Holds(at time.Time) (inForce *orrerypb.Holds, until time.Time) {
+	inForce = &orrerypb.Holds{}
+	for _, p := range c.orEmpty().jobs {
+		w, left := p.Window(at)
+		turn := w.From
+		if left && w.Contains(at) {
+			inForce.Holds = append(inForce.Holds, &orrerypb.Hold{Pause: p.Name, Jobs: p.Jobs, Scope: p.Scope, Missed: uint32(p.Missed)})
+			turn = w.Until
+		}
+		if left && !turn.IsZero() && (until.IsZero() || turn.Before(until)) {
+			until = turn
+		}
+	}
+	return inForce, until
+}
+
+// setHolds stores the pauses in force, and holds or frees executions accordingly.
+func (c *transaction) setHolds(command *orrerypb.Holds) *orrerypb.Answer {
+	next, since := proto.CloneOf(command), map[string]uint64{}
+	for _, h := range c.s.holds(c.t) {
+		since[h.Pause] = h.LastExecution
+	}
+	for _, h := range next.Holds {
+		if last, known := since[h.Pause]; known {
+			h.LastExecution = last
+		} else {
+			h.LastExecution = c.meta.LastExecution
+		}
+	}
+	record := encode(next)
+	if former, _ := c.t.get(inForceKey); record == former {
+		return unchanged()
+	}
+	if c.t.del(inForceKey); record != "" {
+		c.t.put(inForceKey, record)
+	}
+	c.reviewAllHolds()
+	return &orrerypb.Answer{Changed: true}
+}
+
+func covers(h *orrerypb.Hold, j *job) bool {
+	return orrery.Pause{Jobs: h.Jobs, Scope: h.Scope}.CoversJob(j.Name, j.Scope)
+}
+
+// isPaused reports whether a pause of a job is in force.
+func (c *transaction) isPaused(j *job) bool {
+	return slices.ContainsFunc(c.s.holds(c.t), func(h *orrerypb.Hold) bool { return covers(h, j) })
+}
+
+// pauseOf returns the pause with the strictest missed of those that cover an execution, or nil. A backfill passes the
+// pauses that were in force when a person asked for it.
+func (c *transaction) pauseOf(j *job, x *execution) (strictest *orrerypb.Hold) {
+	for _, h := range c.s.holds(c.t) {
+		if x.Backfill <= h.LastExecution && covers(h, j) && (strictest == nil || h.Missed > strictest.Missed) {
+			strictest = h
+		}
+	}
+	return strictest
+}
+
+// holdOf returns what holds an execution without members, or "", and the name of that pause.
+func (c *transaction) holdOf(j *job, x *execution) (wait gate.Wait, pause string) {
+	if !c.raisedTo(versionGate) || x.Forced || x.Elsewhere || c.s.knobs["start-in-pause"] {
+		return "", ""
+	}
+	switch rules, h := gate.Of(sourceOf(x.ExecutionRecord)), c.pauseOf(j, x); {
+	case j.Disabled && rules.Disabled == gate.Waits:
+		return gate.ForEnabling, ""
+	case h != nil && rules.Pause == gate.Waits:
+		return gate.ForPause, h.Pause
+	case c.meta.Paused && rules.SchedulePaused == gate.Waits:
+		return gate.ForSchedule, ""
+	}
+	return "", ""
+}
+
+// holdRun holds an execution without members if it must be, and reports whether it is held.
+func (c *transaction) holdRun(j *job, x *execution) bool {
+	wait, pause := c.holdOf(j, x)
+	if wait == "" || x.Held == string(wait) && x.HeldBy == pause {
+		return wait != ""
+	}
+	x.Held, x.HeldBy, x.WasHeld = string(wait), pause, true
+	x.Ready, x.Reason, x.Replacing, x.Revision = false, "", 0, x.Revision+1
+	c.save(x)
+	c.emitExecution(x, &orrerypb.Event{Kind: EventHeld, Reason: x.Held, Name: pause})
+	return true
+}
+
+// endHold passes a held execution on to the overlap policy. Its deadline counts from now.
+func (c *transaction) endHold(j *job, x *execution) {
+	x.Held, x.HeldBy, x.ReleasedNs, x.ReleasedTerm = "", "", c.at, c.s.term
+	c.emitExecution(x, &orrerypb.Event{Kind: EventHoldEnded})
+	c.enter(j, x, nil)
+}
+
+// reviewHolds holds the executions of a job that must be held, and then frees the others, oldest first.
+func (c *transaction) reviewHolds(j *job) {
+	var free []*execution
+	for _, id := range openIDs(c.t, j.Uid) {
+		x := c.execution(id)
+		if len(x.Slots) == 0 && !awaitsJobs(x.ExecutionRecord) && !c.holdRun(j, x) && isHeld(x.ExecutionRecord) {
+			free = append(free, x)
+		}
+	}
+	c.release(j)
+	for _, x := range free {
+		if isHeld(x.ExecutionRecord) { // an earlier one may have ended it
+			c.endHold(j, x)
+		}
+	}
+}
+
+// reviewAllHolds is reviewHolds for each job with open executions.
+func (c *transaction) reviewAllHolds() {
+	if !c.raisedTo(versionGate) {
+		return
+	}
+	var uids []uint64
+	c.t.scan(openSpace, "", func(key, _ string) bool {
+		uids = append(uids, parseNumber(key[len(openSpace):][:16]))
+		return true
+	})
+	for _, uid := range slices.Compact(uids) {
+		if j := c.job(uid); j != nil && !j.Deleted {
+			c.reviewHolds(j)
+		}
+	}
+}
+
+// isHeld reports whether an execution is open and held.
+func isHeld(x *orrerypb.ExecutionRecord) bool {
+	return x.Held != "" && x.Outcome == uint32(orrery.OutcomeNone)
+}

@@ -1,0 +1,185 @@
+package store
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// forgetBatch is how many records one Forget drops: about a millisecond's work, so that it
+// does not delay other entries.
+const forgetBatch = 1000
+
+// forget drops what retention no longer keeps, up to the total limit: expired jobs, then the
+// oldest history, answers and audit rows. The answer says whether there is more.
+func (c *transaction) forget(command *orrerypb.Forget) *orrerypb.Answer {
+	limit := command.Limit
+	if limit == 0 {
+		limit = forgetBatch
+	}
+	var jobs, records, more uint32
+	for _, expired := range command.Expired[:min(len(command.Expired), int(limit))] {
+		if c.expire(expired) {
+			jobs++
+		}
+	}
+	c.flush() // update the history's size first
+	for ; ; records++ {
+		id, ok := surplusHistory(c.t, c.meta, command)
+		if !ok {
+			break
+		}
+		if records == limit {
+			more++
+			break
+		}
+		c.drop(c.execution(id))
+	}
+	dropped := records
+	for ; ; records++ {
+		key, ok := surplusRequest(c.t, c.meta, command)
+		if !ok {
+			break
+		}
+		if records >= limit {
+			more++
+			break
+		}
+		c.forgetRequest(key)
+	}
+	for ; ; records++ {
+		key, ok := surplusAudit(c.t, command)
+		if !ok {
+			break
+		}
+		if records >= limit {
+			more++
+			break
+		}
+		c.t.del(key)
+	}
+	for ; ; records++ {
+		uid, ok := surplusBookings(c.t, command)
+		if !ok {
+			break
+		}
+		if records >= limit {
+			more++
+			break
+		}
+		c.dropBooking(c.job(uid))
+	}
+	if dropped > 0 {
+		c.emit(&orrerypb.Event{Kind: EventHistoryForgotten, Count: uint64(dropped)})
+	}
+	return &orrerypb.Answer{Changed: c.forgetPauses(command)+jobs+records > 0, More: more}
+}
+
+// expire deletes a job that is over, unless it changed, or has work, dependents or undecided
+// due times.
+func (c *transaction) expire(expired *orrerypb.ExpiredJob) bool {
+	j := c.job(expired.Uid)
+	if j == nil || j.Version != expired.Version || !mayExpire(c.t, j.JobState, expiryOf(j.JobState, j.def, c.keepsExpired()), c.at) {
+		return false
+	}
+	c.remove(j, orrery.ReasonDeleted)
+	return true
+}
+
+// mayExpire reports whether a job is past its expiry and nothing depends on it any more.
+func mayExpire(t *tx, j *orrerypb.JobState, expiry, now int64) bool {
+	due := dueOf(j)
+	if expiry == 0 || expiry > now || j.Open > 0 || (due != 0 && due <= now) {
+		return false
+	}
+	_, needed := firstID(t, edgePrefix(j.Name))
+	return !needed
+}
+
+// surplusHistory returns the oldest closed execution if it is too old or the total history too
+// large.
+func surplusHistory(t *tx, meta *orrerypb.StateMeta, f *orrerypb.Forget) (id uint64, ok bool) {
+	t.scan(closedSpace, "", func(key, _ string) bool {
+		id = lastNumber(key)
+		ok = timeOf(closedSpace, key) < f.ClosedBeforeNs || f.HistoryMaxBytes > 0 && meta.HistoryBytes > f.HistoryMaxBytes
+		return false
+	})
+	return id, ok
+}
+
+// surplusRequest returns the index key of the oldest request if it is too old or there are too
+// many.
+func surplusRequest(t *tx, meta *orrerypb.StateMeta, f *orrerypb.Forget) (asked string, ok bool) {
+	t.scan(requestAgeSpace, "", func(key, _ string) bool {
+		asked = key
+		ok = timeOf(requestAgeSpace, key) < f.RequestsBeforeNs || f.RequestsKept > 0 && meta.Requests > uint64(f.RequestsKept)
+		return false
+	})
+	return asked, ok
+}
+
+// forgetRequest drops an answer and moves RequestFloorNs past it: retries of older requests get the answer Unknown.
+func (c *transaction) forgetRequest(asked string) {
+	id := asked[len(requestAgeSpace)+17:]
+	c.t.del(asked)
+	c.t.del(requestKey(id))
+	c.meta.Requests--
+	c.meta.RequestFloorNs = max(c.meta.RequestFloorNs, timeOf(requestAgeSpace, asked)+1)
+}
+
+// expiredBatch is how many expired jobs one Forget names.
+const expiredBatch = 100
+
+// Retention returns the command that drops what is too old or too much at now, by the current
+// settings, or nil. If one command is not enough, call it again.
+func (s *State) Retention(now time.Time) *orrerypb.Forget {
+	config := s.Config()
+	f := &orrerypb.Forget{
+		ClosedBeforeNs:   now.Add(-config.HistoryMaxAge).UnixNano(),
+		HistoryMaxBytes:  config.HistoryMaxBytes,
+		RequestsBeforeNs: now.Add(-config.RequestsMaxAge).UnixNano(),
+		RequestsKept:     int64(config.RequestsKept),
+		AuditBeforeNs:    now.Add(-AuditMaxAge).UnixNano(),
+		Limit:            forgetBatch,
+		EndedPauses:      s.catalog.endedPauses(now),
+		Revision:         s.meta.Revision,
+	}
+	if s.kv.count(forgetSpace) > 0 {
+		f.BookingsBeforeNs = now.Add(-orrery.BookingKept).UnixNano()
+	}
+	var history, requests, audit, bookings bool
+	s.kv.view(func(t *tx) {
+		_, history = surplusHistory(t, s.meta, f)
+		_, requests = surplusRequest(t, s.meta, f)
+		_, audit = surplusAudit(t, f)
+		_, bookings = surplusBookings(t, f)
+		f.Expired = s.expired(t, now.UnixNano())
+	})
+	if !history && !requests && !audit && !bookings && len(f.Expired)+len(f.EndedPauses) == 0 {
+		return nil
+	}
+	return f
+}
+
+// expired returns the ephemeral jobs to delete after a success, before version 3; see
+// apply_job.go. Jobs past their expires_at stay, as they do in later versions, although servers of
+// version 2 delete them. Jobs with work or dependents are examined again each time; there are few.
+func (s *State) expired(t *tx, now int64) []*orrerypb.ExpiredJob {
+	var expired []*orrerypb.ExpiredJob
+	t.scan(expirySpace, "", func(key, _ string) bool {
+		if timeOf(expirySpace, key) > now || len(expired) == expiredBatch {
+			return false
+		}
+		j := loadJob(t, lastNumber(key))
+		done := j.SuccessCount > 0 && s.definition(t, j.Uid, j.Version).Record.Job.Ephemeral
+		if !done && !s.knobs["expiry-deletes"] {
+			return true
+		}
+		if mayExpire(t, j, timeOf(expirySpace, key), now) {
+			expired = append(expired, &orrerypb.ExpiredJob{Uid: j.Uid, Version: j.Version})
+		}
+		return true
+	})
+	return expired
+}
