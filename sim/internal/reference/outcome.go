@@ -12,7 +12,7 @@ func (s *Scheduler) endPart(p *Part, outcome Outcome, reason string) {
 	p.State, p.outcome, p.reason = Ended, outcome, reason
 	if r := p.Run; !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
 		worst := slices.MaxFunc(r.Parts, func(a, b *Part) int { return int(a.outcome - b.outcome) })
-		if worst.outcome >= Failed && r.stopping != "" {
+		if r.stopping != "" && worst.outcome == stopOutcome(r.stopping) {
 			worst.reason = r.stopping
 		}
 		s.close(r, worst.outcome, worst.reason)

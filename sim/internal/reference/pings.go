@@ -25,7 +25,9 @@ const (
 // Ping records a report of a job elsewhere. One that an outage has delayed claims no due time that is still to come.
 func (s *Scheduler) Ping(j *Job, p Ping, delayed bool) {
 	defer s.settle(j)
-	s.Fire(j, s.Now)
+	if !p.Log { // which is for no due time
+		s.Fire(j, s.Now)
+	}
 	var r *Run
 	if i := slices.IndexFunc(j.open, func(r *Run) bool { return r.Def.Elsewhere && r.Phase == Started && r.runID == p.RunID }); i >= 0 {
 		r = j.open[i]
