@@ -174,6 +174,9 @@ var Reasons = execution.Reasons
 // Result is how an attempt ended, as reported by its member. See [execution.Result].
 type Result = execution.Result
 
+// Handed is what only the jobs after an attempt get. See [execution.Handed].
+type Handed = execution.Handed
+
 // MaxOutputTail is how many bytes of output a record keeps: enough for the error message, and small enough for a
 // hundred thousand records in memory. See [execution.MaxOutputTail].
 const MaxOutputTail = execution.MaxOutputTail
@@ -455,6 +458,7 @@ const (
 	OptionJSON      = option.KindJSON
 	OptionCommand   = option.KindCommand
 	OptionStatuses  = option.KindStatuses
+	OptionArguments = option.KindArguments
 	OptionMounts    = option.KindMounts
 	OptionDecimal   = option.KindDecimal
 )
@@ -580,6 +584,9 @@ type Candidate = placement.Candidate
 
 // Confinement is where, and as whom, the scope of a job lets it run. See [placement.Confinement].
 type Confinement = placement.Confinement
+
+// ScopeUsers has the system users of scopes. See [placement.Users].
+type ScopeUsers = placement.Users
 
 // Resource is something of which the cluster has only so much: a lock, a pool, licences. See [placement.Resource].
 type Resource = placement.Resource
@@ -857,6 +864,14 @@ func ParseValues(body []byte) (map[string]string, error) { return job.ParseValue
 // [job.ResultsVariable].
 const ResultsVariable = job.ResultsVariable
 
+// MaxKeptBody is the size in bytes up to which the body of a call or a message is kept for a retry. See [job.MaxKeptBody].
+const MaxKeptBody = job.MaxKeptBody
+
+// HideResults separates the secret parts of results from what may be shown. See [job.HideResults].
+func HideResults(results map[string]string, secret []string, mask func(text string, more []string) string) (shown, hidden map[string]string) {
+	return job.HideResults(results, secret, mask)
+}
+
 // ParseResults parses the file that [ResultsVariable] names. See [job.ParseResults].
 func ParseResults(content []byte) (results map[string]string, err error) {
 	return job.ParseResults(content)
@@ -900,6 +915,12 @@ const (
 // Trigger books runs of a job when something happens outside the cluster. See [job.Trigger].
 type Trigger = job.Trigger
 
+// TriggerEdit says what an edit of a job makes of its triggers. See [job.TriggerEdit].
+type TriggerEdit = job.TriggerEdit
+
+// EditTriggers pairs the triggers of two versions of a job. See [job.EditTriggers].
+func EditTriggers(before, after []Trigger) TriggerEdit { return job.EditTriggers(before, after) }
+
 // Limits of bookings: how long one answers for its key after its run, and the length of a key in bytes.
 const (
 	BookingKept   = job.BookingKept
@@ -908,6 +929,12 @@ const (
 
 // CheckBookingKey checks the key of a booking. See [job.CheckBookingKey].
 func CheckBookingKey(key string) error { return job.CheckBookingKey(key) }
+
+// FileKey returns the key under which a file is booked. See [job.FileKey].
+func FileKey(identity []byte) string { return job.FileKey(identity) }
+
+// IsFileKey reports whether a key is that of a file. See [job.IsFileKey].
+func IsFileKey(key string) bool { return job.IsFileKey(key) }
 
 // Pauses.
 
@@ -940,6 +967,11 @@ type PausePlan = pause.Plan
 // ParsePause computes the windows of a valid pause. See [pause.Parse].
 func ParsePause(p Pause, cfg ClusterConfig) (*PausePlan, error) { return pause.Parse(p, cfg) }
 
+// FreePauseName returns a name for a pause that is not taken. See [pause.FreeName].
+func FreePauseName(usual string, taken func(name string) bool) string {
+	return pause.FreeName(usual, taken)
+}
+
 // PauseWindow is a time in which a pause is in force. See [pause.Window].
 type PauseWindow = pause.Window
 
@@ -971,6 +1003,7 @@ type Rights = access.Rights
 const (
 	MaxScopes    = access.MaxScopes
 	MaxTokens    = access.MaxTokens
+	MaxLogins    = access.MaxLogins
 	MaxTokenLife = access.MaxTokenLife
 	Everyone     = access.Everyone
 	AnyUser      = access.AnyUser
@@ -979,6 +1012,41 @@ const (
 // Scope defines a team's part of the cluster: where and as whom its jobs run, and who may do what. See
 // [access.Scope].
 type Scope = access.Scope
+
+// Scopes is the defined scopes of a cluster. See [access.Scopes].
+type Scopes = access.Scopes
+
+// NewScopes returns a set of scopes. See [access.NewScopes].
+func NewScopes(all []Scope) Scopes { return access.NewScopes(all) }
+
+// Pipeline gives a role in a scope to the runs of a CI system. See [access.Pipeline].
+type Pipeline = access.Pipeline
+
+// IDToken is what a CI system says about a run. See [access.IDToken].
+type IDToken = access.IDToken
+
+// Quota is something of which a scope may be given only so much. See [access.Quota].
+type Quota = access.Quota
+
+// The closed list of quotas. See [Quota].
+const (
+	QuotaJobs     = access.QuotaJobs
+	QuotaRuns     = access.QuotaRuns
+	QuotaBookings = access.QuotaBookings
+	QuotaTokens   = access.QuotaTokens
+)
+
+// Quotas returns all quotas, in the order in which they are shown. See [access.Quotas].
+func Quotas() []Quota { return access.Quotas() }
+
+// RunsResource returns the name of the resource that stands for a scope's [QuotaRuns]. See [access.RunsResource].
+func RunsResource(scope string) string { return access.RunsResource(scope) }
+
+// ScopeOfRuns is the inverse of [RunsResource]. See [access.ScopeOfRuns].
+func ScopeOfRuns(resource string) (scope string, ok bool) { return access.ScopeOfRuns(resource) }
+
+// Share returns how much one team may have of something of which the others leave it an amount. See [access.Share].
+func Share(left int64) int64 { return access.Share(left) }
 
 // CheckScopeName checks the name of a scope that is to be defined. See [access.CheckScopeName].
 func CheckScopeName(name string) error { return access.CheckScopeName(name) }
@@ -995,6 +1063,19 @@ type Grant = access.Grant
 // FoldGroup returns the form in which groups and email addresses are compared: only addresses ignore case. See
 // [access.FoldGroup].
 func FoldGroup(group string) string { return access.FoldGroup(group) }
+
+// Person is somebody for whom a provider or a proxy has vouched. See [access.Person].
+type Person = access.Person
+
+// GroupPrefix marks an entry of a scope's roles as a group that is named like an address. See [access.GroupPrefix].
+const GroupPrefix = access.GroupPrefix
+
+// IsBareAddress reports whether a folded entry of Roles looks like an address, and has neither prefix. See
+// [access.IsBareAddress].
+func IsBareAddress(entry string) bool { return access.IsBareAddress(entry) }
+
+// UserNameOf returns the user name in an AccountName, or else the whole name. See [access.UserNameOf].
+func UserNameOf(name string) string { return access.UserNameOf(name) }
 
 // CheckTokenName checks the name of a token. See [access.CheckTokenName].
 func CheckTokenName(name string) error { return access.CheckTokenName(name) }

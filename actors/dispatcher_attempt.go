@@ -214,6 +214,8 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			delete(d.unplaced.checkAt, execution)
 			d.forgetRetries(execution)
 			d.leaveLine(execution)
+		case store.EventFileSeen:
+			d.fileSeen(execution, store.TurnOf(e.GetRank(), execution))
 		case store.EventWatchesChanged:
 			d.watches.stale = true
 		case store.EventJobPut:
@@ -316,7 +318,7 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 			d.markLost(a, orrery.ReasonRefused)
 		}
 		return
-	case !m.knowsParams && d.catalog.Confinement(a.job) != nil: // its scope was defined since, which this member would ignore
+	case !m.knowsParams && d.catalog.Scope(a.job.Scope()) != nil: // its scope was defined since, which this member would ignore
 		d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(orrery.ReasonRefused), Incarnation: a.incarnation})
 		return
 	case a.offer != 0, a.id.N == 1 && d.offers.unanswered[a.id.Execution] > 0:
@@ -372,9 +374,10 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		Date:           x.GetDate(),
 		Cause:          x.GetCause(),
 		Executor:       definition.GetExecutor(),
-		ExecutorConfig: a.job.ExecutorConfig,
+		ExecutorConfig: a.job.AttemptOptions(),
 		Processors:     definition.GetProcessors(),
 		Parents:        x.GetParents(),
+		HandOver:       x.GetHandOver(),
 		TimeoutNs:      int64(a.job.Timeout),
 		KillGraceNs:    int64(a.job.KillGrace),
 		Exclusive:      a.job.Delivery == orrery.DeliveryExclusive,
@@ -382,7 +385,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		Params:         wire.FromGiven(values.Given()),
 		Secrets:        secrets,
 		StartByNs:      d.startBy(a, m),
-		Confinement:    wire.FromConfinement(d.catalog.Confinement(a.job)),
+		Confinement:    wire.FromConfinement(d.catalog.Confinement(a.job).On(m.candidate())),
 		Legacy:         a.job.Legacy,
 	}
 	if m.knowsParams { // 1.0.0 does not know Legacy; older members read the options as they were meant

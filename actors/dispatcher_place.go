@@ -77,9 +77,12 @@ func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 func (m *member) candidate() orrery.Candidate {
 	return orrery.Candidate{
 		Member: m.name, Tags: m.roster.Tags, Running: m.load + m.reserved,
-		Slots: m.capacity, Executors: m.executors, Has: m.resources, NoParams: !m.knowsParams, RunAs: m.runAs,
+		Slots: m.capacity, Executors: m.executors, Has: m.resources, NoParams: !m.knowsParams, RunAs: m.runAs, TagsLost: m.tagsLost(),
 	}
 }
+
+// tagsLost reports whether the roster lacks the tags of a member, as it may after a restart.
+func (m *member) tagsLost() bool { return m.roster.Tags == nil || m.server && !m.roster.Server }
 
 // memberPauses returns the pauses of members that are in force now, at a stamp, or in between.
 // Zero is now. The Scheduler's stamp may be slightly ahead.
@@ -96,7 +99,7 @@ func (d *Dispatcher) memberPauses(stamp time.Time) orrery.Pauses {
 
 // paused reports whether one of the pauses covers a member, or may: gossip can lose its tags for a while.
 func (d *Dispatcher) paused(m *member, pauses orrery.Pauses) bool {
-	lost := m.roster.Tags == nil || m.server && !m.roster.Server
+	lost := m.tagsLost()
 	if len(pauses) == 0 || !lost && len(pauses.OfMember(m.roster.Tags)) == 0 {
 		return false
 	}
@@ -306,14 +309,14 @@ func (d *Dispatcher) endSweep() {
 func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candidate) bool {
 	x := je.Execution
 	p := d.catalog.Placement(&je.Definition.Job, d.config)
-	candidates = preferred(candidates, p, x.GetPrefers())
+	candidates = homeOf(x).choose(candidates, p)
 	places := d.choose(p, candidates, x.GetId())
 	if places == nil {
 		d.ready.memberFull = d.ready.memberFull || p.Choose(idle(candidates), x.GetId()) != nil
 		return false
 	}
 	d.ready.placed[orrery.ExecutionID(x.GetId())] = true
-	d.assigns = append(d.assigns, assignment{item: d.firstAttempts(x.GetId(), x.GetJobVersion(), places), places: places})
+	d.assigns = append(d.assigns, assignment{item: d.firstAttempts(x.GetId(), x.GetJobVersion(), places), places: places, swept: true})
 	return true
 }
 
@@ -334,6 +337,7 @@ type assignment struct {
 	item   *orrerypb.AssignItem
 	places []reservation
 	grant  *grant // instead of places, if the execution uses resources
+	swept  bool   // sweeps pass over its execution until it is settled; other items may name that execution too
 }
 
 // proposeAssigns proposes the placements made in this Receive.
@@ -376,7 +380,7 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 				d.toRead[id] = true
 			}
 		}
-		if d.ready.placed[id] {
+		if a.swept {
 			delete(d.ready.placed, id)
 			if p.Answer.GetStale() { // an edit came in between, and the sweep after it has passed over the execution
 				d.sweep(1)

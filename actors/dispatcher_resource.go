@@ -3,7 +3,6 @@ package actors
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -23,6 +22,8 @@ import (
 // thing, either a resource of the cluster or capacity on members, the round keeps that thing for it:
 // later runs see it as used. A run that lacks several things may be overtaken for overtakenFor. After
 // that, everything that it needs is kept for it, for one such run at a time.
+//
+// A scope's quota of runs is such a resource, but nothing is kept for a run that lacks it: other scopes would wait too.
 //
 // No counts carry over between rounds: each round computes the amounts in use from the attempts.
 
@@ -44,7 +45,7 @@ type lines struct {
 type line struct {
 	shape    string
 	def      *store.Definition // of any of them
-	prefers  string
+	home     fileHome
 	waiters  []waiter      // by turn
 	lackedAt time.Duration // by Boot; when its head last lacked a resource of the cluster
 }
@@ -89,7 +90,7 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 		delete(l.grants, id)
 	}
 	x := je.Execution
-	if !x.GetReady() || len(je.Job.GetJob().GetUses()) == 0 {
+	if !x.GetReady() || !store.UsesResources(x, je.Definition) {
 		d.leaveLine(id)
 		return
 	}
@@ -97,12 +98,12 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 		return
 	}
 	job := &je.Definition.Job
-	shape := fmt.Sprintf("%v %q %q %q %d %d %t", job.Uses, job.Tags, job.Executor, x.GetPrefers(), job.Targets, job.Compat, job.TakesParams())
+	shape := fmt.Sprintf("%v %q %q %v %d %d %t", job.Uses, job.Tags, job.Executor, homeOf(x), job.Targets, job.Compat, job.TakesParams())
 	if scope := job.Scope(); scope != "" { // it may be defined at any time
 		shape += fmt.Sprintf(" %q %q", scope, job.ExecutorConfig["su"])
 	}
 	if l.byShape[shape] == nil {
-		l.byShape[shape] = &line{shape: shape, def: je.Definition, prefers: x.GetPrefers(), lackedAt: math.MinInt64}
+		l.byShape[shape] = &line{shape: shape, def: je.Definition, home: homeOf(x), lackedAt: math.MinInt64}
 	}
 	line := l.byShape[shape]
 	line.waiters = slices.Insert(line.waiters, line.find(turnOf(x)), waiterOf(x))
@@ -166,18 +167,24 @@ func (d *Dispatcher) takeOverdue(id orrery.ExecutionID) bool {
 	return d.lines.grants[id] == nil && (!waits || at.overdue)
 }
 
-// placement returns where a job runs, with what it uses of each member. The resource slots is
-// converted to units of cost.
+// placement returns where a job runs, with what it uses of each member.
 func (d *Dispatcher) placement(job *orrery.Job) orrery.Placement {
-	p := d.catalog.Placement(job, d.config)
-	if len(job.Uses) > 0 {
-		p.Uses = maps.Clone(job.Uses)
-		maps.DeleteFunc(p.Uses, func(name string, _ int64) bool {
-			_, ofCluster := d.catalog.Capacity(name)
-			return ofCluster
-		})
-		p.Uses[orrery.ResourceSlots] = int64(costOfJob(job))
+	if len(job.Uses) == 0 {
+		return d.catalog.Placement(job, d.config)
 	}
+	return d.placementInLine(job)
+}
+
+// placementInLine is placement for a round. It always has the resource slots, converted to units of cost.
+func (d *Dispatcher) placementInLine(job *orrery.Job) orrery.Placement {
+	p := d.catalog.Placement(job, d.config)
+	p.Uses = map[string]int64{}
+	for name, n := range job.Uses {
+		if _, ofCluster := d.catalog.Capacity(name); !ofCluster {
+			p.Uses[name] = n
+		}
+	}
+	p.Uses[orrery.ResourceSlots] = int64(costOfJob(job))
 	return p
 }
 
@@ -233,7 +240,7 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 		heads = append(heads, head{waiter: l.waiters[0], line: l})
 	}
 	for _, r := range d.retries {
-		if d.placeable(r) && len(r.read.Definition.Job.Uses) > 0 {
+		if d.placeable(r) && len(d.catalog.Uses(&r.read.Definition.Job)) > 0 {
 			heads = append(heads, head{waiterOf(r.read.Execution), &line{def: r.read.Definition}, r})
 		}
 	}
@@ -265,14 +272,17 @@ func (r *round) countUsed() {
 		}
 	}
 	for _, a := range r.d.attempts {
-		if a.job != nil && len(a.job.Uses) > 0 {
-			count(a.id.Execution, a.member, a.job.Uses)
+		if a.job == nil {
+			continue
+		}
+		if uses := r.d.catalog.Uses(a.job); len(uses) > 0 {
+			count(a.id.Execution, a.member, uses)
 		}
 	}
 	for id, grants := range r.d.lines.grants {
 		for _, g := range grants {
 			for _, p := range g.places {
-				count(id, p.place.GetMember(), g.def.Job.Uses)
+				count(id, p.place.GetMember(), r.d.catalog.Uses(&g.def.Job))
 			}
 		}
 	}
@@ -312,8 +322,8 @@ func (r *round) serve(before store.Turn) {
 // offer places a run, or keeps for it what it lacks. It reports whether the next run in its line may still
 // get something in this round.
 func (r *round) offer(h head) bool {
-	d, id, uses := r.d, h.turn.Execution(), h.line.def.Job.Uses
-	lacks, ofCluster, possible := r.lacks(id, uses)
+	d, id, uses := r.d, h.turn.Execution(), r.d.catalog.Uses(&h.line.def.Job)
+	lacks, ofCluster, keeps := r.lacks(id, uses)
 	if len(lacks) > 0 && r.hasMember(h) {
 		h.line.lackedAt = d.env.Boot()
 	}
@@ -321,7 +331,7 @@ func (r *round) offer(h head) bool {
 	overdue := starved || d.lines.starved == 0 && d.clock.now().Sub(h.since) >= overtakenFor
 	var members []string
 	fits := false
-	if possible && (overdue || len(lacks) == 0 || len(lacks) == 1 && r.someFree(lacks[0])) { // otherwise there is nothing to keep
+	if keeps && (overdue || len(lacks) == 0 || len(lacks) == 1 && r.someFree(lacks[0])) { // otherwise there is nothing to keep
 		members, fits = r.choose(h)
 	}
 	if starved {
@@ -351,22 +361,24 @@ func (r *round) offer(h head) bool {
 }
 
 // lacks returns the cluster's resources of which too little is free for a run. ofCluster reports
-// whether the run uses any of the cluster's resources, and possible whether their capacities could
-// ever suffice.
-func (r *round) lacks(id orrery.ExecutionID, uses map[string]int64) (names []string, ofCluster, possible bool) {
-	possible = true
+// whether the run uses any of the cluster's resources, and keeps whether anything may be kept for it: not if
+// their capacities could never suffice, or its scope's quota is used up.
+func (r *round) lacks(id orrery.ExecutionID, uses map[string]int64) (names []string, ofCluster, keeps bool) {
+	keeps = true
 	for name, n := range uses {
 		capacity, ok := r.d.catalog.Capacity(name)
 		if ofCluster = ofCluster || ok; ok && !r.holding[id] && r.used[name]+n > capacity && !r.d.env.Knob(KnobIgnoreCapacity) {
-			names, possible = append(names, name), possible && n <= capacity
+			_, isQuota := orrery.ScopeOfRuns(name)
+			names, keeps = append(names, name), keeps && n <= capacity && !isQuota
 		}
 	}
-	return names, ofCluster, possible
+	return names, ofCluster, keeps
 }
 
 // hasMember reports whether some member could run a run if it had room. Otherwise that is what the run waits for.
 func (r *round) hasMember(h head) bool {
-	return slices.ContainsFunc(r.candidates, r.d.placement(&h.line.def.Job).Suits)
+	p := r.d.placementInLine(&h.line.def.Job)
+	return slices.ContainsFunc(h.line.home.choose(r.candidates, p), p.Suits)
 }
 
 func (r *round) someFree(name string) bool {
@@ -379,9 +391,9 @@ func (r *round) someFree(name string) bool {
 // run it.
 func (r *round) choose(h head) (members []string, fits bool) {
 	const short = math.MaxInt32 // more than any load
-	p := r.d.placement(&h.line.def.Job)
+	p := r.d.placementInLine(&h.line.def.Job)
 	var ranked []orrery.Candidate
-	for _, c := range preferred(r.candidates, p, h.line.prefers) {
+	for _, c := range h.line.home.choose(r.candidates, p) {
 		if p.Suits(c) {
 			if lack := shortage(p, c); lack > 0 {
 				c.Running = short + lack
@@ -424,7 +436,7 @@ func (r *round) take(h head, members []string) {
 func (r *round) place(h head, members []string) {
 	d, id, job := r.d, h.turn.Execution(), &h.line.def.Job
 	g := &grant{def: h.line.def, places: d.reserve(slices.Clone(r.candidates), members, costOfJob(job))}
-	r.hold(id, job.Uses)
+	r.hold(id, d.catalog.Uses(job))
 	r.take(h, members)
 	item := d.firstAttempts(uint64(id), h.version, g.places)
 	if h.retry != nil {
@@ -434,14 +446,4 @@ func (r *round) place(h head, members []string) {
 	d.leaveLine(id)
 	d.lines.grants[id] = append(d.lines.grants[id], g)
 	d.assigns = append(d.assigns, assignment{item: item, grant: g})
-}
-
-// preferred returns only the given member if it suits, and otherwise all candidates.
-func preferred(candidates []orrery.Candidate, p orrery.Placement, member string) []orrery.Candidate {
-	for i := 0; member != "" && i < len(candidates); i++ {
-		if candidates[i].Member == member && p.Suits(candidates[i]) {
-			return candidates[i : i+1]
-		}
-	}
-	return candidates
 }

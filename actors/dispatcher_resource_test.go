@@ -208,8 +208,8 @@ func TestAHolderIsLeased(t *testing.T) {
 
 // In any order of runs, ends, refusals and late commits, no capacity is exceeded, and everything runs in the end.
 func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
-		draw, k := seeded(rapid.Uint64().Draw(r, "seed")), resourceHarness(t, amounts{"a": 2, "b": 1}, "m1", "m2")
+	check := func(r rapid.TB, seed uint64) {
+		draw, k := seeded(seed), resourceHarness(t, amounts{"a": 2, "b": 1}, "m1", "m2")
 		shapes := []amounts{nil, {"a": 1}, {"a": 2}, {"b": 1}, {"a": 1, "b": 1}, {"gpu": 1}, {"gpu": 1, "a": 1}, {"slots": 2}, {"slots": 2, "b": 1}}
 		endOne := func() {
 			if ids := k.running(); len(ids) > 0 {
@@ -257,27 +257,32 @@ func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
 		if left := slices.Concat(k.state.Lined(0, 1), k.state.Ready(0, 1)); len(left) > 0 || len(k.d.lines.grants)+len(k.d.lines.byShape) > 0 {
 			r.Fatalf("nothing runs, and %v waits; the lines are %+v", left, k.d.lines)
 		}
-	})
+	}
+	check(t, 0x13cbc) // the report of an unplaced run is settled before its assignment, which an edit has made stale
+	rapid.Check(t, func(r *rapid.T) { check(r, rapid.Uint64().Draw(r, "seed")) })
 }
 
 func TestABookingRunsWhereItsFileWasSeen(t *testing.T) {
-	for targets, gone := range map[orrery.Targets]int{orrery.TargetsOne: 1, orrery.TargetsAll: 0} {
-		k := resourceHarness(t, nil, "m1", "m2")
-		k.put(orrery.Job{Targets: targets})
-		book := func(member string) *orrerypb.ExecutionRecord {
+	for _, job := range []orrery.Job{{}, {Uses: amounts{"db": 1}}, {Targets: orrery.TargetsAll}} {
+		k := resourceHarness(t, amounts{"db": 3}, "m1", "m2")
+		k.put(job)
+		book := func(key, member string) *orrerypb.ExecutionRecord {
 			def, _ := k.state.InForce("job")
-			id := orrery.ExecutionID(k.apply(&orrerypb.Command{Body: &orrerypb.Command_Book{Book: &orrerypb.Book{
-				Base: def.Base(), Request: &orrerypb.BookRequest{Name: "job", Key: fmt.Sprint(k.state.Index()), Member: member},
+			id := orrery.ExecutionID(k.apply(&orrerypb.Command{Revision: k.state.Catalog().Revision(), Body: &orrerypb.Command_Book{Book: &orrerypb.Book{
+				Base: def.Base(), Request: &orrerypb.BookRequest{Name: "job", Key: key, Member: member},
 			}}}).GetExecution())
 			k.give(BackoffElapsed{Term: k.term, Execution: id})
 			k.settle()
 			return k.execution(id)
 		}
-		for range 2 {
-			k.wantSlot(orrery.ExecutionID(book("m2").Id), 0, orrery.StateRunning, 1, "m2")
+		for _, key := range []string{"a", "b"} {
+			k.wantSlot(orrery.ExecutionID(book(key, "m2").Id), 0, orrery.StateRunning, 1, "m2")
 		}
-		if x := book("gone"); len(x.Slots[0].Attempts) != gone {
-			t.Errorf("targets %v, seen on a member that is gone: %v", targets, x)
+		if x := book("c", "gone"); len(x.Slots) > 0 && len(x.Slots[0].Attempts) > 0 {
+			t.Errorf("seen on a member that is gone: %v", x)
+		}
+		if job.Targets != orrery.TargetsAll {
+			k.wantSlot(orrery.ExecutionID(book("c", "m1").Id), 0, orrery.StateRunning, 1, "m1")
 		}
 	}
 }

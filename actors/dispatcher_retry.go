@@ -124,7 +124,7 @@ func (d *Dispatcher) placeable(r *retry) bool {
 // resources are left to the round.
 func (d *Dispatcher) placeRetries(candidates []orrery.Candidate, round *round, limit int) {
 	for _, r := range d.retries {
-		if !d.placeable(r) || len(r.read.Definition.Job.Uses) > 0 {
+		if !d.placeable(r) || len(d.catalog.Uses(&r.read.Definition.Job)) > 0 {
 			continue
 		}
 		round.serve(earlier(turnOf(r.read.Execution), d.ready.firstWaiting)) // the sweep serves those behind a waiting execution
@@ -152,7 +152,7 @@ func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
 // chooseRetry chooses the member for a slot's next attempt by the job's policy. A retry that stays
 // on its member is assigned even if the member is full. Executions that target all members are also
 // assigned to full members, and would otherwise starve the retry. Other retries avoid the members
-// of other slots and, with RetryDifferent, that of the previous attempt. The retry of a file's run prefers the member that has it.
+// of other slots and, with RetryDifferent, that of the previous attempt. The retry of a file's run goes to a member that has it.
 func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []string {
 	job := &r.read.Definition.Job
 	p := d.catalog.Placement(job, d.config)
@@ -170,8 +170,9 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 			avoid = append(avoid, other.member)
 		}
 	}
+	home := homeOf(r.read.Execution)
 	matching := slices.DeleteFunc(slices.Clone(candidates), func(c orrery.Candidate) bool {
-		return !p.Matches(c.Tags) && !d.env.Knob(KnobIgnoreTags)
+		return !p.Matches(c.Tags) && !d.env.Knob(KnobIgnoreTags) || home.excludes(c)
 	})
 	one := orrery.Placement{Executor: p.Executor, Params: p.Params, Confinement: p.Confinement} // a tag's count is for all slots together
 	switch {
@@ -186,7 +187,7 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 			avoid = append(avoid, before)
 		}
 	case len(slots) == 1:
-		matching = preferred(matching, one, r.read.Execution.GetPrefers())
+		matching = home.choose(matching, one)
 	}
 	return one.Choose(matching, uint64(r.execution)<<16|uint64(r.slot), avoid...)
 }

@@ -80,7 +80,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive, Legacy: true,
 			ExecutorConfig: map[string]string{"command": "true"}, Params: orrery.Params{"n": {Default: new("1")}}, Metadata: inShop,
 		},
-		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Date: 11, Cause: uint32(orrery.CauseChain), Parents: parents},
+		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Date: 11, Cause: uint32(orrery.CauseChain), Parents: parents, HandOver: &orrerypb.HandOver{}},
 		record: &orrerypb.JobRecord{Job: &orrerypb.Job{
 			Executor: "shell", Processors: map[string]*orrerypb.Processor{"log": {}},
 		}},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -35,6 +36,9 @@ type MemberReported struct {
 	NoParams      bool // see [orrery.Candidate]
 }
 
+// Unwatched is emitted by the leader when it hands out the watches. It has the jobs whose triggers no member can watch.
+type Unwatched struct{ Jobs []string }
+
 // checkWatches reads the watches if they have changed, or hands them out again if the members have.
 func (d *Dispatcher) checkWatches() {
 	switch w := &d.watches; {
@@ -62,20 +66,25 @@ func (d *Dispatcher) handOutWatches() {
 	for _, c := range candidates {
 		d.members[c.Member].watches = &orrerypb.Watches{}
 	}
+	var unwatched []string
 	for _, w := range d.watches.all {
 		p := d.placement(&w.Job)
 		p.Targets, p.Params = orrery.TargetsAll, true // older members have no Watcher
 		names := p.Choose(candidates, 0)
+		if len(names) == 0 && !w.Job.Disabled {
+			unwatched = append(unwatched, w.Job.Name)
+		}
 		if w.Watch.GetTrigger().GetKind() != orrery.TriggerFile && len(names) > listeners {
 			first := int(w.Watch.GetUid() % uint64(len(names)))
 			names = append(names, names...)[first : first+listeners]
 		}
-		w = confined(w, p.Confinement)
 		for _, name := range names {
+			w := confined(w, p.Confinement.On(d.members[name].candidate()))
 			list := d.members[name].watches
 			list.Watches, list.Hash = append(list.Watches, w.Watch), list.Hash+w.Hash
 		}
 	}
+	d.env.Emit(Unwatched{slices.Compact(unwatched)})
 }
 
 // confined returns a watch whose files are read as the user of its job.

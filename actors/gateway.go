@@ -446,6 +446,8 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.ListBackfills.GetConsistent())
 	case *orrerypb.Request_Forecast:
 		return readKind(b.Forecast.GetConsistent())
+	case *orrerypb.Request_Attention:
+		return readKind(b.Attention.GetConsistent())
 	case *orrerypb.Request_Count:
 		return readKind(b.Count.GetConsistent())
 	case *orrerypb.Request_ListExecutions:
@@ -470,6 +472,8 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.ListAudit.GetConsistent())
 	case *orrerypb.Request_ListTokens:
 		return readKind(b.ListTokens.GetConsistent())
+	case *orrerypb.Request_Trial:
+		return readKind(b.Trial.GetConsistent())
 	case *orrerypb.Request_Identify:
 		return readKind(b.Identify.GetConsistent())
 	case nil:

@@ -28,12 +28,8 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	if err := job.ValidateEdit(stored, e.Config); err != nil {
 		return nil, err
 	}
-	secrets := job.SecretNames()
-	if len(secrets) > maxSecrets {
-		return nil, orrery.Invalidf("the job refers to %d secrets: expected at most %d", len(secrets), maxSecrets)
-	}
-	tally, err := e.tally(request.GetTally())
-	if err != nil {
+	secrets, tally := job.SecretNames(), e.tally(request.GetTally())
+	if err := CheckLimits(secrets, tally); err != nil {
 		return nil, err
 	}
 	e.ran = wire.Time(max(tally.GetLastSuccessNs(), tally.GetLastErrorNs()))
@@ -257,20 +253,29 @@ const maxTally = 1 << 53
 // tally returns the imported counts for a new job, or nil. They are ignored for an existing job,
 // which keeps its own. If the state cannot store them yet, the write waits for the version that
 // can, and otherwise fails with Unavailable: lost counts would be noticed too late.
-func (e jobEdit) tally(t *orrerypb.Tally) (*orrerypb.Tally, error) {
-	switch {
-	case t == nil || e.Definition != nil:
-		return nil, nil
-	case t.Successes > maxTally || t.Errors > maxTally:
-		return nil, orrery.Invalidf("success_count %d, error_count %d: must be at most %d", t.Successes, t.Errors, uint64(maxTally))
-	case t.LastSuccessNs < 0 || t.LastErrorNs < 0:
-		return nil, orrery.Invalidf("last_success, last_error: must be after 1970-01-01T00:00:00Z; leave them out for none")
+func (e jobEdit) tally(t *orrerypb.Tally) *orrerypb.Tally {
+	if t == nil || e.Definition != nil {
+		return nil
 	}
 	now := wire.Nanos(e.at)
 	return &orrerypb.Tally{
 		Successes: t.Successes, Errors: t.Errors,
 		LastSuccessNs: min(t.LastSuccessNs, now), LastErrorNs: min(t.LastErrorNs, now), // the source's clock may have been ahead
-	}, nil
+	}
+}
+
+// CheckLimits is what the leader checks of a valid job before it proposes to write it: the names of its secrets, and the
+// counters that a new job imports, which may be nil. The error has code Invalid.
+func CheckLimits(secrets []string, t *orrerypb.Tally) error {
+	switch {
+	case len(secrets) > maxSecrets:
+		return orrery.Invalidf("the job refers to %d secrets: expected at most %d", len(secrets), maxSecrets)
+	case t.GetSuccesses() > maxTally || t.GetErrors() > maxTally:
+		return orrery.Invalidf("success_count %d, error_count %d: must be at most %d", t.Successes, t.Errors, uint64(maxTally))
+	case t.GetLastSuccessNs() < 0 || t.GetLastErrorNs() < 0:
+		return orrery.Invalidf("last_success, last_error: must be after 1970-01-01T00:00:00Z; leave them out for none")
+	}
+	return nil
 }
 
 const (

@@ -321,7 +321,7 @@ func versionWanted(r *orrerypb.Request) bool {
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
 	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_CancelBooking,
-		*orrerypb.Request_Repair, *orrerypb.Request_Release, *orrerypb.Request_Note, *orrerypb.Request_WriteToken:
+		*orrerypb.Request_Detach, *orrerypb.Request_Repair, *orrerypb.Request_Release, *orrerypb.Request_Acknowledge, *orrerypb.Request_Note, *orrerypb.Request_WriteToken:
 		return true
 	}
 	return false
@@ -356,8 +356,14 @@ func (g *Gateway) versionRead(m VersionRead) {
 	case *orrerypb.Request_Repair:
 		command.Body = &orrerypb.Command_Repair{Repair: b.Repair}
 		err = cmp.Or(g.checkRaised(command, m.Version), orrery.CheckResults(b.Repair.GetResults()))
+	case *orrerypb.Request_Detach:
+		command.Body = &orrerypb.Command_Detach{Detach: b.Detach}
+		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Release:
 		command.Body = &orrerypb.Command_Release{Release: b.Release}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_Acknowledge:
+		command.Body = &orrerypb.Command_Acknowledge{Acknowledge: b.Acknowledge}
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_CancelBackfill:
 		command.Body = &orrerypb.Command_CancelBackfill{CancelBackfill: b.CancelBackfill}

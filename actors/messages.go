@@ -468,7 +468,7 @@ func Kinds() []any {
 
 		// Emitted events.
 		(*orrerypb.Event)(nil), Probe(""), StateHash{}, SnapshotRefused{}, Drained{}, ScopesChanged{}, AttemptBegun{}, AttemptEnded{}, ScheduleUnreadable{}, PauseUnreadable{},
-		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, NotificationDropped{},
+		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, Unwatched{}, NotificationDropped{},
 
 		// Handlers of proposals.
 		assignsProposed{}, holdsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{}, markProposed{},

@@ -535,7 +535,7 @@ func (s *Scheduler) dueItem(due store.DueJob, schedule *orrery.Schedule, decisio
 		},
 		Placement: s.catalog.Placement(job, config),
 		Priority:  job.Priority,
-		Start:     len(decision.Fires) > 0 && mayStart(job, due.Open) && len(job.Uses) == 0,
+		Start:     len(decision.Fires) > 0 && mayStart(job, due.Open) && len(s.catalog.Uses(job)) == 0,
 		Key:       record.GetUid()*0x9e3779b97f4a7c15 ^ uint64(wire.Nanos(due.Head)), // any bits will do: Choose mixes them
 	}
 }

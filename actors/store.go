@@ -341,6 +341,7 @@ var interests = map[string][]string{
 	store.EventExecutionReady:      {DispatcherName},
 	store.EventHeld:                {DispatcherName, SchedulerName}, // its timers have a new revision
 	store.EventHoldEnded:           {SchedulerName},                 // its deadline
+	store.EventFileSeen:            {DispatcherName},
 	store.EventLeftLine:            {DispatcherName},
 	store.EventExecutionClosed:     {DispatcherName, NotifierName},
 	store.EventCancelling:          {DispatcherName},

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -29,7 +30,7 @@ import (
 type Sources interface {
 	// Scan lists the files that match a pattern, as the user of a confinement, which may be nil. The answer is Scanned.
 	Scan(ref uint64, pattern string, as *orrerypb.Confinement)
-	// Listen subscribes to a broker. The answers are Listening, any number of MessageArrived, and
+	// Listen subscribes to a broker. The answers are any number of Listening, ListenStalled and MessageArrived, and
 	// ListenEnded, which may also come first. The trigger must not be modified.
 	Listen(ref uint64, trigger *orrerypb.WatchedTrigger)
 	// Ack tells the broker that the last message is booked.
@@ -38,15 +39,35 @@ type Sources interface {
 	Close(ref uint64)
 }
 
+// WatchedSince returns the time from which files with a path, or messages with a subject, start a trigger's job.
+func WatchedSince(t *orrerypb.WatchedTrigger, name string) time.Time {
+	since := t.GetSinceNs()
+	for _, f := range t.GetFormer() {
+		if f.GetSinceNs() < since && wire.ToTrigger(f.GetTrigger()).Selects(name) {
+			since = f.GetSinceNs()
+		}
+	}
+	return wire.Time(since)
+}
+
 // Listening reports that a subscription works.
 type Listening struct{ Ref uint64 }
 
 // MessageArrived is a broker's message, with the values of its body.
 type MessageArrived struct {
-	Ref    uint64
-	Key    string // of its booking
-	Source string // names it for users
-	Given  orrery.Given
+	Ref      uint64
+	Key      string // of its booking
+	OtherKey string // under which it may have been booked before; "": none
+	Source   string // names it for users
+	Given    orrery.Given
+	Counted  bool           // it has come back before, and its broker drops what comes back too often
+	Body     *orrerypb.Body // for a retry; nil: every parameter got a value
+}
+
+// ListenStalled reports why a subscription may miss messages, until Listening follows. It stays open.
+type ListenStalled struct {
+	Ref uint64
+	Err string
 }
 
 // ListenEnded reports why a subscription has failed.
@@ -72,8 +93,14 @@ var watcherKnobs = orrery.Knobs{
 }
 
 func watcherKinds() []any {
-	return []any{watcherWake{}, Scanned{}, Listening{}, MessageArrived{}, ListenEnded{}}
+	return []any{watcherWake{}, Scanned{}, Listening{}, MessageArrived{}, ListenEnded{}, ListenStalled{}}
 }
+
+// listenOverdue is when a subscription that has neither begun nor failed is reported.
+const listenOverdue = time.Minute
+
+// holdAtMost is how long a message waits for room before it is given back. Most short runs end in that time.
+const holdAtMost = 5 * time.Second
 
 var (
 	// rebookDelay is short at first, as the run that leaves no room may be about to end.
@@ -90,6 +117,9 @@ var (
 //	waiting ──wake──▶ listening ──MessageArrived──▶ booking ──refused──▶ holding
 //	   ▲                │    ▲                       │   ▲                  │
 //	   └──ListenEnded───┘    └──────booked, Ack──────┘   └───────wake───────┘
+//
+// RabbitMQ takes back a message that is held, and counts that against it. So such a trigger gives the message back
+// itself, once, and only listens after the leader has confirmed that the job has room.
 //
 // A trigger of files:
 //
@@ -113,11 +143,17 @@ type watch struct {
 	turn     uint64 // of its timer or its request; 0: neither
 	stop     func() // the timer; nil: none
 	failures int    // in a row
-	problem  string
+	problem  string // of its bookings or its folder
+	deaf     string // why its subscription gets no messages, or not all
 
 	message *orrerypb.BookRequest // not yet acknowledged
+	arrived time.Duration         // the message, by Boot
+	counted bool                  // see MessageArrived
+	unsure  bool                  // the message may be booked
 	folder  *folder               // nil: it is a broker's
 }
+
+func (w *watch) trouble() string { return cmp.Or(w.problem, w.deaf) }
 
 // NewWatcher returns the Watcher of a member.
 func NewWatcher(env Env, sources Sources) *Watcher {
@@ -135,7 +171,9 @@ func (a *Watcher) Receive(msg any) {
 	case Scanned:
 		a.with(m.Ref, func(w *watch) { a.scanned(w, m) })
 	case Listening:
-		a.with(m.Ref, func(w *watch) { w.problem = "" })
+		a.with(m.Ref, func(w *watch) { a.listening(w, "") })
+	case ListenStalled:
+		a.with(m.Ref, func(w *watch) { a.listening(w, m.Err) })
 	case MessageArrived:
 		a.with(m.Ref, func(w *watch) { a.arrived(w, m) })
 	case ListenEnded:
@@ -153,8 +191,8 @@ func (a *Watcher) with(ref uint64, step func(*watch)) {
 	if w == nil {
 		return
 	}
-	before := w.problem
-	if step(w); w.problem != before {
+	before := w.trouble()
+	if step(w); w.trouble() != before {
 		a.report()
 	}
 }
@@ -187,9 +225,9 @@ func (a *Watcher) follow(triggers []*orrerypb.WatchedTrigger) {
 func (a *Watcher) report() {
 	problems := map[string]string{}
 	for _, w := range a.watches {
-		if w.problem != "" && problems[w.spec.GetJob()] == "" {
+		if w.trouble() != "" && problems[w.spec.GetJob()] == "" {
 			name := orrery.Trigger{Kind: w.spec.GetTrigger().GetKind(), Options: w.spec.GetTrigger().GetOptions()}.String()
-			problems[w.spec.GetJob()] = strings.ToValidUTF8(name+": "+w.problem, "?")
+			problems[w.spec.GetJob()] = strings.ToValidUTF8(name+": "+w.trouble(), "?")
 		}
 	}
 	if !maps.Equal(problems, a.reported) {
@@ -240,20 +278,37 @@ func (a *Watcher) wake(w *watch) {
 		a.scan(w)
 	case w.message != nil:
 		a.book(w, w.message)
+	case w.ref != 0:
+		w.deaf = "the broker has not answered for a minute"
+	case w.spec.GetGivesBack():
+		a.book(w, &orrerypb.BookRequest{Name: w.spec.GetJob(), Uid: w.spec.GetUid(), Unchecked: true, NeedsRoom: true, OnlyAsks: true})
 	default:
-		w.ref = a.newRef(w)
-		a.sources.Listen(w.ref, w.spec)
+		a.listen(w)
+	}
+}
+
+func (a *Watcher) listen(w *watch) {
+	w.ref = a.newRef(w)
+	a.sources.Listen(w.ref, w.spec)
+	a.wait(w, listenOverdue)
+}
+
+func (a *Watcher) listening(w *watch, problem string) {
+	if w.deaf = problem; w.message == nil {
+		a.endTurn(w)
 	}
 }
 
 func (a *Watcher) listenEnded(w *watch, problem string) {
 	a.close(w)
-	w.problem = problem
+	w.problem, w.deaf = "", problem
 	a.backOff(w, relistenDelay)
 }
 
 func (a *Watcher) arrived(w *watch, m MessageArrived) {
 	w.message, w.failures = w.request(m.Key, m.Source, m.Given), 0
+	w.message.OtherKey, w.message.Body = m.OtherKey, m.Body
+	w.arrived, w.counted, w.unsure = a.env.Boot(), m.Counted, false
 	w.message.NeedsRoom = true // the broker is the better queue
 	a.book(w, w.message)
 	if a.env.Knob(KnobAckBeforeBooking) {
@@ -282,12 +337,34 @@ func (a *Watcher) answered(w *watch, answer *orrerypb.Answer) {
 		a.fileAnswered(w, code == "", refusal)
 		return
 	}
-	if w.problem = refusal; code != "" {
-		a.backOff(w, rebookDelay)
+	switch w.problem = refusal; {
+	case code != "":
+		a.refused(w, answer)
+	case w.message == nil: // it has asked for room
+		a.listen(w)
+	default:
+		w.message, w.failures = nil, 0
+		if !a.env.Knob(KnobAckBeforeBooking) {
+			a.sources.Ack(w.ref)
+		}
+	}
+}
+
+// refused asks again later, with the message or without. A message that has come back before must not come back again, and
+// becomes a booking that waits. One that may be booked is kept: without an id, it would run twice.
+func (a *Watcher) refused(w *watch, answer *orrerypb.Answer) {
+	w.unsure = !answer.GetNoRoom() && (w.unsure || orrery.Code(answer.GetCode()) == orrery.Unknown)
+	switch {
+	case w.message == nil && answer.GetNoRoom():
+		w.deaf = "" // it will not try the broker for a while
+	case w.message == nil || !w.spec.GetGivesBack() || w.unsure || a.env.Boot()-w.arrived < holdAtMost:
+	case w.counted && answer.GetNoRoom():
+		w.message = proto.CloneOf(w.message)
+		w.message.NeedsRoom = false
+		a.book(w, w.message)
 		return
+	default:
+		a.close(w)
 	}
-	w.message, w.failures = nil, 0
-	if !a.env.Knob(KnobAckBeforeBooking) {
-		a.sources.Ack(w.ref)
-	}
+	a.backOff(w, rebookDelay)
 }

@@ -2,7 +2,6 @@ package actors
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -35,6 +34,13 @@ type File struct {
 	Size     int64
 	Modified time.Time
 	Changed  time.Time // its ctime: copies and moves may keep Modified, but not this
+
+	// Arrived is when it came to its path with this size and time, as far as the member has seen. It stays through chown and
+	// restarts. Zero: Changed.
+	Arrived time.Time
+	// Returned is zero unless the same path, size and time have been there before. It is the file's ctime on its return, so
+	// that members with the same folder agree.
+	Returned time.Time
 }
 
 // Scanned is the answer to a scan. With Err, Files has those that could be read.
@@ -64,7 +70,7 @@ type folder struct {
 type seenFile struct {
 	File
 	since  time.Duration // by Boot: it has had this size and time at least since then
-	fresh  bool          // by this machine's clock, it has changed since the watch began
+	fresh  bool          // by this machine's clock, it has arrived since the watch began
 	booked bool
 }
 
@@ -117,8 +123,11 @@ func (f *folder) update(files []File, whole bool, boot time.Duration, now time.T
 	}
 	for i, file := range files {
 		s, found := known[file.Path]
-		if !found || s.Size != file.Size || !s.Modified.Equal(file.Modified) {
-			age := now.Sub(file.Changed)
+		if file.Arrived.IsZero() {
+			file.Arrived = file.Changed
+		}
+		if !found || s.Size != file.Size || !s.Modified.Equal(file.Modified) || !s.Returned.Equal(file.Returned) {
+			age := now.Sub(file.Arrived)
 			s = seenFile{since: boot, fresh: -scanOverdue < age && age < boot-f.opened}
 		}
 		s.File = file
@@ -133,8 +142,8 @@ func (a *Watcher) bookNextFile(w *watch) {
 	for ; f.next < len(f.files); f.next++ {
 		switch s := f.files[f.next]; {
 		case s.booked || s.Size < f.minSize:
-		case !s.fresh && s.Changed.Before(wire.Time(w.spec.GetSinceNs())): // that time may come from a clock that was ahead
-		case a.env.Now().Sub(s.Changed) > MaxSourceAge:
+		case !s.fresh && s.Arrived.Before(WatchedSince(w.spec, s.Path)): // that time may come from a clock that was ahead
+		case a.env.Now().Sub(s.Arrived) > MaxSourceAge:
 			if f.problem == "" {
 				f.problem = "files over a week old, such as " + s.Path + ", start no run; remove them, or touch those that have not run"
 			}
@@ -151,10 +160,13 @@ func (a *Watcher) bookNextFile(w *watch) {
 // Members that share a folder compute the same key, unless each runs the job.
 func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 	identity := fmt.Appendf(nil, "%s\x00%d\x00%d", file.Path, file.Size, file.Modified.UnixNano())
+	if !file.Returned.IsZero() {
+		identity = fmt.Appendf(identity, "\x00returned %d", file.Returned.UnixNano())
+	}
 	if a.env.Knob(KnobFileKeyOfIncarnation) {
 		identity = fmt.Appendf(identity, "\x00%d", a.env.Incarnation())
 	}
-	key, otherKey := fileKey(identity), fileKey(fmt.Appendf(identity, "\x00%s", a.env.Self()))
+	key, otherKey := orrery.FileKey(identity), orrery.FileKey(fmt.Appendf(identity, "\x00%s", a.env.Self()))
 	if w.spec.GetEachMember() {
 		key, otherKey = otherKey, key
 	}
@@ -165,11 +177,11 @@ func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 		given = orrery.Unfit(err)
 	}
 	r := w.request(key, file.Path, given)
-	r.Member, r.OtherKey = a.env.Self(), otherKey
+	if r.Member, r.OtherKey = a.env.Self(), otherKey; len(values) < len(w.spec.GetParams()) {
+		r.Body = &orrerypb.Body{Content: body}
+	}
 	return r
 }
-
-func fileKey(identity []byte) string { return fmt.Sprintf("file-%.16x", sha256.Sum256(identity)) }
 
 // fileAnswered continues with the next file. After a failure, the next scan finds this one again.
 func (a *Watcher) fileAnswered(w *watch, booked bool, refusal string) {

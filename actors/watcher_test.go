@@ -229,3 +229,81 @@ func TestOnlyChangedWatchesStartOver(t *testing.T) {
 		t.Error("left over: ", w.armed, w.problems, w.actor.(*Watcher).byRef)
 	}
 }
+
+func TestAWiderPatternTakesOverWhatWasNotBooked(t *testing.T) {
+	trigger := watchedTrigger(orrery.TriggerFile, map[string]string{"file": "/in/*"})
+	trigger.SinceNs = wire.Nanos(fakeEpoch.Add(-time.Minute))
+	trigger.Former = []*orrerypb.FormerTrigger{{Trigger: csvTrigger().Trigger, SinceNs: wire.Nanos(fakeEpoch.Add(-2 * time.Hour))}}
+	other := csvFile("a", 1, time.Hour)
+	other.Path = "/in/a.txt"
+	booked := newWatcherWorld(t, "m1", trigger).scans(3, "", csvFile("a", 1, time.Hour), csvFile("before", 1, 3*time.Hour), other)
+	if len(booked) != 1 || booked[0].Source != "/in/a.csv" {
+		t.Errorf("booked %v", booked)
+	}
+}
+
+func TestAListenerThatGetsNothingIsAProblem(t *testing.T) {
+	w := newWatcherWorld(t, "m1", topicTrigger())
+	want := func(problem string) {
+		t.Helper()
+		if w.answer(""); strings.TrimPrefix(w.problems["load"], "kafka orders: ") != problem {
+			t.Errorf("got %v, want %q", w.problems, problem)
+		}
+	}
+	w.pass(listenOverdue)
+	want("the broker has not answered for a minute")
+	w.give(ListenStalled{Ref: w.ref, Err: "partition 1 has no leader"}, MessageArrived{Ref: w.ref, Key: "of partition 0"})
+	want("partition 1 has no leader")
+	w.give(Listening{w.ref})
+	w.pass(2 * listenOverdue)
+	want("")
+	w.wantCalls("listen", "ack")
+}
+
+func TestAMessageThatCannotStartGoesBackOnce(t *testing.T) {
+	trigger := watchedTrigger(orrery.ExecutorRabbitMQ, map[string]string{"queue.name": "orders"})
+	trigger.GivesBack = true
+	w := newWatcherWorld(t, "m1", trigger)
+	// reply answers the one request, and lets the time for the next one pass.
+	reply := func(answer *orrerypb.Answer) *orrerypb.BookRequest {
+		t.Helper()
+		asks := w.asks()
+		if len(asks) != 1 {
+			t.Fatalf("got %v, want one request", asks)
+		}
+		w.give(Answered{Ref: asks[0].Ref, Response: &orrerypb.Response{Answer: answer}})
+		w.pass(2 * holdAtMost)
+		return asks[0].Request.GetBook()
+	}
+	full, unknown := &orrerypb.Answer{Code: string(orrery.Unavailable), NoRoom: true}, &orrerypb.Answer{Code: string(orrery.Unknown)}
+	if asked := reply(full); !asked.OnlyAsks {
+		t.Errorf("got %v", asked)
+	}
+	w.wantCalls()
+	reply(nil)
+	w.give(MessageArrived{Ref: w.ref, Key: "k"})
+	reply(full)
+	reply(unknown)
+	w.wantCalls("listen")
+	reply(full)
+	reply(full)
+	w.wantCalls("close")
+	reply(nil)
+	w.give(MessageArrived{Ref: w.ref, Key: "k", Counted: true})
+	if first, second, last := reply(full), reply(full), reply(nil); !first.NeedsRoom || !second.NeedsRoom || last.NeedsRoom || last.Key != "k" {
+		t.Errorf("a message that has come back: got %v, %v, %v", first, second, last)
+	}
+	w.wantCalls("listen", "ack")
+}
+
+func TestAFileCountsFromItsArrival(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	w, chowned, movedIn := newWatcherWorld(t, "m1", csvTrigger()), csvFile("chowned", 1, 0), csvFile("moved", 1, year)
+	chowned.Arrived, movedIn.Arrived = fakeEpoch.Add(-year), fakeEpoch
+	booked := w.scans(3, "", chowned, movedIn)
+	movedIn.Returned = fakeEpoch
+	booked = append(booked, w.scans(3, "", chowned, movedIn)...)
+	if len(booked) != 2 || booked[0].Source != movedIn.Path || booked[1].Source != movedIn.Path || booked[0].Key == booked[1].Key {
+		t.Errorf("booked %v", booked)
+	}
+}

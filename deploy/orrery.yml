@@ -143,6 +143,9 @@
 # claim that lists a person's groups, such as roles or realm_access.roles
 #oidc-groups: "groups"
 
+# scope to ask the provider for, besides openid; repeatable (default: profile, email and, if the provider lists it, groups)
+#oidc-scopes: []
+
 # domain that accounts must belong to, such as example.com; required with Google
 #oidc-domain: ""
 
@@ -151,6 +154,9 @@
 
 # how long a login is valid, and so how long a person keeps the roles of a group that they have left
 #login-lasts: 12h
+
+# how a token of the role proxy describes people: id-token for Remote-Id-Token, or headers for Remote-User and Remote-Groups (default: headers, with a warning)
+#proxy-identity: ""
 
 # syslog receiver of this member's audit log, refusals included, as JSON: tls://host:6514 or tcp://host:514
 #audit-to: ""

@@ -220,6 +220,7 @@ func FromResult(r orrery.Result) *orrerypb.Result {
 	return &orrerypb.Result{
 		Succeeded: r.Succeeded, ExitCode: int64(r.ExitCode), Reason: string(r.Reason),
 		StartedNs: Nanos(r.Started), FinishedNs: Nanos(r.Finished), Output: r.Output, Truncated: r.Truncated, Results: r.Results,
+		Handed: fromHanded(r.Handed),
 	}
 }
 
@@ -228,7 +229,7 @@ func ToResult(w *orrerypb.Result) orrery.Result {
 	return orrery.Result{
 		Succeeded: w.GetSucceeded(), ExitCode: int(w.GetExitCode()), Reason: orrery.Reason(w.GetReason()),
 		Started: Time(w.GetStartedNs()), Finished: Time(w.GetFinishedNs()), Output: w.GetOutput(), Truncated: w.GetTruncated(),
-		Results: w.GetResults(),
+		Results: w.GetResults(), Handed: toHanded(w.GetHanded()),
 	}
 }
 

@@ -66,7 +66,7 @@ func fill(v reflect.Value, next *int64) {
 		v.SetBool(true)
 	case reflect.Int, reflect.Int64:
 		v.SetInt(*next)
-	case reflect.Uint64:
+	case reflect.Uint32, reflect.Uint64:
 		v.SetUint(uint64(*next))
 	case reflect.Uint8:
 		v.SetUint(uint64(*next%255 + 1))

@@ -8,7 +8,9 @@ import (
 // FromParams converts the parameters of a job to the wire.
 func FromParams(params orrery.Params) map[string]*orrerypb.Param {
 	return mapValues(params, func(p orrery.Param) *orrerypb.Param {
-		return &orrerypb.Param{Type: uint32(p.Type), Choices: p.Choices, Default: p.Default, From: p.From, Secret: p.Secret, About: p.About}
+		return &orrerypb.Param{
+			Type: uint32(p.Type), Choices: p.Choices, Default: p.Default, From: p.From, Secret: p.Secret, About: p.About, Position: p.Position,
+		}
 	})
 }
 
@@ -17,6 +19,7 @@ func ToParams(w map[string]*orrerypb.Param) orrery.Params {
 	return mapValues(w, func(p *orrerypb.Param) orrery.Param {
 		param := orrery.Param{
 			Type: orrery.ParamType(narrow(p.GetType())), Choices: p.GetChoices(), From: p.GetFrom(), Secret: p.GetSecret(), About: p.GetAbout(),
+			Position: p.GetPosition(),
 		}
 		if p != nil {
 			param.Default = p.Default
@@ -65,5 +68,20 @@ func ToParent(w *orrerypb.Parent) orrery.Parent {
 	return orrery.Parent{
 		Job: w.GetJob(), Execution: orrery.ExecutionID(w.GetExecution()), Outcome: orrery.Outcome(narrow(w.GetOutcome())),
 		ExitCode: int(w.GetExitCode()), Output: w.GetOutput(), Results: w.GetResults(),
+		Stdout: w.GetStdout(), Cut: w.GetCut(), Sealed: w.GetSealed().GetSealed(),
 	}
+}
+
+func fromHanded(h *orrery.Handed) *orrerypb.Handed {
+	if h == nil {
+		return nil
+	}
+	return &orrerypb.Handed{Output: h.Output, Stdout: h.Stdout, Cut: h.Cut, Sealed: h.Sealed}
+}
+
+func toHanded(w *orrerypb.Handed) *orrery.Handed {
+	if w == nil {
+		return nil
+	}
+	return &orrery.Handed{Output: w.Output, Stdout: w.Stdout, Cut: w.Cut, Sealed: w.Sealed}
 }

@@ -30,12 +30,12 @@ func ToCalendar(w *orrerypb.Named) orrery.Calendar {
 
 // FromResource converts a resource to the wire.
 func FromResource(r orrery.Resource) *orrerypb.Named {
-	return &orrerypb.Named{Kind: KindResource, Name: r.Name, Description: r.Description, Capacity: r.Capacity}
+	return &orrerypb.Named{Kind: KindResource, Name: r.Name, Description: r.Description, Capacity: r.Capacity, Scope: r.Scope}
 }
 
 // ToResource is the inverse of FromResource. nil is the zero value.
 func ToResource(w *orrerypb.Named) orrery.Resource {
-	return orrery.Resource{Name: w.GetName(), Description: w.GetDescription(), Capacity: w.GetCapacity()}
+	return orrery.Resource{Name: w.GetName(), Description: w.GetDescription(), Capacity: w.GetCapacity(), Scope: w.GetScope()}
 }
 
 // FromPause converts a pause to the wire.
@@ -67,6 +67,11 @@ func FromScope(s orrery.Scope) *orrerypb.Named {
 			team.Roles = append(team.Roles, &orrerypb.Grant{Role: uint32(role), Group: group})
 		}
 	}
+	team.ReadTokens = s.ReadTokens
+	for _, p := range s.Pipelines {
+		team.Pipelines = append(team.Pipelines, &orrerypb.Pipeline{Name: p.Name, Issuer: p.Issuer, Audience: p.Audience, Claims: p.Claims, Role: uint32(p.Role)})
+	}
+	team.Quotas = rekey[string](s.Quotas)
 	return &orrerypb.Named{Kind: KindScope, Name: s.Name, Description: s.Description, Team: team}
 }
 
@@ -77,6 +82,11 @@ func ToScope(w *orrerypb.Named) orrery.Scope {
 		Name: w.GetName(), Description: w.GetDescription(), Members: t.GetMembers(), RunAs: t.GetRunAs(), Secrets: t.GetSecrets(),
 		Notify: t.GetNotify(), NotifyWhen: orrery.News(narrow(t.GetNotifyWhen())), OwnerEmail: t.GetOwnerEmail(),
 	}
+	s.ReadTokens = t.GetReadTokens()
+	for _, p := range t.GetPipelines() {
+		s.Pipelines = append(s.Pipelines, ToPipeline(p))
+	}
+	s.Quotas = rekey[orrery.Quota](t.GetQuotas())
 	for _, grant := range t.GetRoles() {
 		if s.Roles == nil {
 			s.Roles = map[orrery.Role][]string{}
@@ -85,6 +95,17 @@ func ToScope(w *orrerypb.Named) orrery.Scope {
 		s.Roles[role] = append(s.Roles[role], grant.GetGroup())
 	}
 	return s
+}
+
+// rekey converts the keys of a map. An empty one becomes nil.
+func rekey[To, From ~string](from map[From]int64) (to map[To]int64) {
+	for key, n := range from {
+		if to == nil {
+			to = map[To]int64{}
+		}
+		to[To(key)] = n
+	}
+	return to
 }
 
 // ToRights returns the rights that grants add up to.
@@ -102,4 +123,9 @@ func ScopeOf(w *orrerypb.Named) string {
 		return w.GetName()
 	}
 	return cmp.Or(w.GetScope(), w.GetPause().GetScope())
+}
+
+// ToPipeline converts a pipeline of a scope.
+func ToPipeline(w *orrerypb.Pipeline) orrery.Pipeline {
+	return orrery.Pipeline{Name: w.GetName(), Issuer: w.GetIssuer(), Audience: w.GetAudience(), Claims: w.GetClaims(), Role: orrery.Role(narrow(w.GetRole()))}
 }

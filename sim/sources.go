@@ -51,6 +51,7 @@ type sourcesPort struct {
 
 type subscription struct {
 	trigger *orrerypb.WatchedTrigger
+	opened  time.Duration
 	unacked int // the index of the message that waits for Ack; -1: none
 }
 
@@ -94,22 +95,33 @@ func (p sourcesPort) Scan(ref uint64, pattern string, _ *orrerypb.Confinement) {
 }
 
 func (p sourcesPort) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {
-	p.open[ref] = &subscription{trigger: trigger, unacked: -1}
+	if trigger.GetTrigger().GetOptions()["brokerAddress"] != promise.Broker {
+		p.later(func() { p.answer(actors.ListenEnded{Ref: ref, Err: "no such host"}) })
+		return
+	}
+	p.open[ref] = &subscription{trigger: trigger, opened: p.agent.member.world.now, unacked: -1}
 	p.later(func() {
 		p.answer(actors.Listening{Ref: ref})
 		p.poll(ref)
 	})
 }
 
-// poll delivers the oldest message that the job has not acknowledged, even if another member has it too.
+// poll delivers the oldest message that the job has not acknowledged, even if another member has it too. Until its first
+// acknowledgement the broker has no position for it, and begins at the start of the trigger, or where it subscribed if that is earlier.
 func (p sourcesPort) poll(ref uint64) {
-	s, messages := p.open[ref], p.agent.member.world.history.Messages
+	w := p.agent.member.world
+	s, messages := p.open[ref], w.history.Messages
 	if s == nil {
 		return
 	}
+	from := min(wire.Time(s.trigger.GetSinceNs()).Sub(w.scenario.Starts), s.opened)
 	s.unacked = slices.IndexFunc(messages, func(m promise.Message) bool {
 		_, acked := m.Acked[s.trigger.GetJob()]
-		return !acked && m.Topic == s.trigger.GetTrigger().GetOptions()["topic"]
+		ours := m.Topic == s.trigger.GetTrigger().GetOptions()["topic"]
+		if ours && acked {
+			from = min(from, m.Published)
+		}
+		return ours && !acked && m.Published >= from
 	})
 	if s.unacked < 0 {
 		p.later(func() { p.poll(ref) })

@@ -9,7 +9,7 @@ import (
 
 // command executes a command, at most once per request id.
 func (c *transaction) command(command *orrerypb.Command) *orrerypb.Answer {
-	c.at, c.author = command.AtNs, command.Author
+	c.at, c.author, c.touched = command.AtNs, command.Author, nil
 	c.meta.LastAtNs = max(c.meta.LastAtNs, c.at)
 	c.s.applied++
 	repeatable := command.RequestId != "" && !c.s.knobs["forget-requests"]
@@ -22,6 +22,9 @@ func (c *transaction) command(command *orrerypb.Command) *orrerypb.Answer {
 	c.audit(command, answer)
 	if repeatable {
 		c.remember(command, answer)
+	}
+	if command.Author != nil && c.raisedTo(versionAuditMoves) && c.rights.May(orrery.RoleRead, c.scope) {
+		answer.Scope = c.scope
 	}
 	return answer
 }
@@ -45,6 +48,8 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.writeJobs(body.WriteJobs)
 	case *orrerypb.Command_DeleteJob:
 		answer = c.deleteJob(body.DeleteJob)
+	case *orrerypb.Command_Detach:
+		answer = c.detach(body.Detach)
 	case *orrerypb.Command_SetEnabled:
 		answer = c.setEnabled(body.SetEnabled)
 	case *orrerypb.Command_Fire:
@@ -107,6 +112,8 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.setHolds(body.Holds)
 	case *orrerypb.Command_Release:
 		answer = c.force(body.Release)
+	case *orrerypb.Command_Acknowledge:
+		answer = c.acknowledge(body.Acknowledge)
 	case *orrerypb.Command_CheckFinish:
 		answer = c.checkFinish(body.CheckFinish)
 	default:
@@ -161,7 +168,7 @@ func (c *transaction) remember(command *orrerypb.Command, answer *orrerypb.Answe
 		return
 	}
 	c.t.put(requestKey(command.RequestId), encode(&orrerypb.RequestRecord{
-		RequestId: command.RequestId, Answer: answer, AtNs: command.AtNs, IssuedNs: command.IssuedNs, Index: c.s.index,
+		RequestId: command.RequestId, Answer: answer, AtNs: command.AtNs, IssuedNs: command.IssuedNs, Index: c.s.index, Scope: c.askingTeam(),
 	}))
 	c.t.put(requestAgeKey(command.IssuedNs, command.RequestId), "")
 	c.meta.Requests++

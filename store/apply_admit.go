@@ -65,7 +65,7 @@ func (c *transaction) holdBack(x *execution) {
 
 // leaveLine tells the leader that an execution no longer waits for the resources of its version, if it did.
 func (c *transaction) leaveLine(x *execution) {
-	if x.Ready && len(x.def.Job.Uses) > 0 {
+	if x.Ready && x.usesResources() {
 		c.emitExecution(x, &orrerypb.Event{Kind: EventLeftLine})
 	}
 }
@@ -100,7 +100,9 @@ func (c *transaction) start(x *execution, members []*orrerypb.Place) bool {
 		c.pinSlots(x)
 		return false
 	}
-	x.Ready = true
+	if x.Ready = true; x.UnderQuota {
+		members = nil // only the line gives out the quota
+	}
 	if c.job(x.Uid).noMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
 		x.Reason = string(orrery.ReasonUnplaced) // it waits for the same reason as the previous one
 	}

@@ -88,7 +88,7 @@ func firstPlaces(slots []*orrerypb.SlotAssignment) (places []*orrerypb.Place, wh
 
 // createSlots creates the slots of an execution, one per member, and starts their first attempts.
 func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
-	x.Ready, x.Slots = false, make([]*orrerypb.SlotRecord, len(places))
+	x.Ready, x.Slots, x.HandOver = false, make([]*orrerypb.SlotRecord, len(places)), c.handOver(x)
 	for i, place := range places {
 		x.Slots[i] = &orrerypb.SlotRecord{}
 		c.beginAttempt(x, i, place)
@@ -106,6 +106,7 @@ func (c *transaction) markStarted(x *execution) {
 // pinSlots creates the slots of an execution whose members are given. Each slot begins with an
 // expired back-off, so it is placed like a retry: when its member is present and has capacity.
 func (c *transaction) pinSlots(x *execution) {
+	x.HandOver = c.handOver(x)
 	for _, member := range x.Members {
 		x.Slots = append(x.Slots, &orrerypb.SlotRecord{
 			State: uint32(orrery.StateBackoff), Member: member, BackoffSetNs: c.at, BackoffTerm: c.s.term,
@@ -120,6 +121,7 @@ func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
 	slot := x.Slots[i]
 	x.Reason = ""
 	slot.N++
+	slot.Handed = nil
 	slot.State, slot.Orphaned = uint32(orrery.StateRunning), false
 	slot.Member, slot.Incarnation, slot.Fence = place.Member, place.Incarnation, c.nextFence(slot)
 	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = 0, 0, 0
@@ -192,6 +194,7 @@ func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord,
 	}
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded})
 	c.keepResults(x, x.Slots[i])
+	keepHanded(x, x.Slots[i], result)
 	if result.GetReason() != string(orrery.ReasonParameters) {
 		c.keepSpan(x, how, result)
 	}
@@ -226,14 +229,16 @@ func outcomeOf(result *orrerypb.Result) orrery.Outcome {
 	return orrery.OutcomeFailed
 }
 
-// withTail returns a result with its output cut to the end that a record keeps.
+// withTail returns a result with only the end of its output that a record keeps.
 func withTail(result *orrerypb.Result) *orrerypb.Result {
 	surplus := len(result.GetOutput()) - orrery.MaxOutputTail
-	if surplus <= 0 {
+	if surplus <= 0 && result.GetHanded() == nil {
 		return result
 	}
 	short := proto.CloneOf(result) // the entry must not be modified
-	short.Output, short.Truncated = result.Output[surplus:], true
+	if short.Handed = nil; surplus > 0 {
+		short.Output, short.Truncated = result.Output[surplus:], true
+	}
 	return short
 }
 
@@ -460,7 +465,7 @@ func (c *transaction) requeue(x *execution) {
 		return
 	}
 	c.save(x)
-	if late := c.at - max(x.DueNs, x.ReleasedNs); hasDueTime(x) && x.def.Job.StartDeadline == 0 && len(x.def.Job.Uses) == 0 && late >= int64(c.s.Config().MisfireAfter) {
+	if late := c.at - max(x.DueNs, x.ReleasedNs); hasDueTime(x) && x.def.Job.StartDeadline == 0 && !x.usesResources() && late >= int64(c.s.Config().MisfireAfter) {
 		c.miss(j, x, 0)
 		return
 	}

@@ -173,6 +173,7 @@ func (c *transaction) newExecution(j *job, cause orrery.CauseKind) *execution {
 		x.Rank = rankOf(j.def.Job.Priority)
 	}
 	x.Elsewhere = c.raisedTo(versionPings) && j.def != nil && j.def.Job.Elsewhere()
+	x.UnderQuota = c.isUnderQuota(x)
 	c.executions[x.Id] = x
 	return x
 }
@@ -205,9 +206,18 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 		return refused
 	}
 	x := c.newExecution(j, orrery.CauseManual)
-	x.RequestId, x.Date, x.Given = request, c.dateToStore(command.Date), command.Values
+	x.RequestId, x.Date, x.Given, x.Author = request, c.dateToStore(command.Date), command.Values, c.starter()
 	c.admit(j, x, nil)
 	return createdExecution(j, x)
+}
+
+// starter returns whom an execution records as having started it, or nil. It has only the name, since a backfill
+// repeats it in each run; the audit log has the rest.
+func (c *transaction) starter() *orrerypb.Author {
+	if c.author.GetWho() == "" || c.author.Way == WayAnonymous || !c.raisedTo(versionStarter) {
+		return nil
+	}
+	return &orrerypb.Author{Who: c.author.Who}
 }
 
 // createdExecution answers a command that created an execution.

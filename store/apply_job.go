@@ -24,13 +24,21 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 	if refused := c.checkNeeds(command.Job); refused != nil {
 		return refused
 	}
-	if refused := c.checkSecrets(command); refused != nil {
+	if refused := c.checkPut(j, command); refused != nil {
 		return refused
 	}
-	if refused := cmp.Or(c.checkScope(command), c.checkDues(j, command), c.checkUses(j, command.Job), c.checkWatches(command), c.checkUUIDs([]*orrerypb.PutJob{command}, nil)); refused != nil {
+	if refused := cmp.Or(c.checkWatches(command), c.checkUUIDs([]*orrerypb.PutJob{command}, nil)); refused != nil {
+		return refused
+	}
+	if refused := c.checkJobQuotas([]*orrerypb.PutJob{command}, nil); refused != nil {
 		return refused
 	}
 	return changedJob(c.write(command))
+}
+
+// checkPut rejects a version of a job for what does not depend on other jobs. j is nil for a new job.
+func (c *transaction) checkPut(j *job, put *orrerypb.PutJob) *orrerypb.Answer {
+	return cmp.Or(c.checkSecrets(put), c.checkScope(put), c.checkDues(j, put), c.checkUses(j, put.Job))
 }
 
 // write writes a version of a job after all checks.
@@ -41,6 +49,7 @@ func (c *transaction) write(command *orrerypb.PutJob) *job {
 		c.importTally(j, command.Tally)
 	}
 	c.settle(j, command.Settle)
+	c.noteMove(j.Scope, scopeOfJob(command.Job))
 	c.setVersion(j, &orrerypb.JobRecord{
 		Job: command.Job, Secrets: command.Secrets, Admin: c.raisedTo(versionSecrets) && c.author.GetAdmin(), LegacyKnown: c.writesLegacyKnown(),
 	}, command.NextNs)
@@ -98,10 +107,13 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 		record.CreatedNs = former.Record.CreatedNs
 	}
 	j.def, j.Version = c.s.define(c.s.withLegacy(c.t, record)), record.Version
-	record.TriggersSinceNs = c.triggersSince(j.def, former)
-	j.def.Record.TriggersSinceNs = record.TriggersSinceNs // it may be a copy
+	record.TriggersSinceNs, record.FormerTriggers = c.triggersSince(j.def, former)
+	j.def.Record.TriggersSinceNs, j.def.Record.FormerTriggers = record.TriggersSinceNs, record.FormerTriggers // it may be a copy
 	j.Disabled = record.Job.Disabled
 	if c.raisedTo(versionScopes) {
+		if former != nil && j.Scope != j.def.Job.Scope() {
+			c.leaveScope(j)
+		}
 		j.Scope = j.def.Job.Scope()
 	}
 	c.setHead(j, next)
@@ -348,10 +360,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		if refused := c.checkJobVersion(put.Job.GetName(), j, put.CheckVersion, put.Base); refused != nil {
 			return refused
 		}
-		if refused := c.checkSecrets(put); refused != nil {
-			return inList(put.Job.GetName(), refused)
-		}
-		if refused := cmp.Or(c.checkScope(put), c.checkDues(j, put), c.checkUses(j, put.Job)); refused != nil {
+		if refused := c.checkPut(j, put); refused != nil {
 			return inList(put.Job.GetName(), refused)
 		}
 	}
@@ -367,7 +376,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 			return refused
 		}
 	}
-	return cmp.Or(c.checkWatches(command.Puts...), c.checkUUIDs(command.Puts, command.Deletes), c.checkChains(command))
+	return cmp.Or(c.checkWatches(command.Puts...), c.checkUUIDs(command.Puts, command.Deletes), c.checkChains(command), c.checkJobQuotas(command.Puts, command.Deletes))
 }
 
 func duplicateIn(command *orrerypb.WriteJobs) (name string, twice bool) {

@@ -48,6 +48,9 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 	if refused := cmp.Or(c.checkCalendars(command.Named.Pause.GetDays(), command.Named.Pause.GetScope()), c.checkContents(command.Named, former.GetNamed())); refused != nil {
 		return refused
 	}
+	if refused := c.checkNamedShare(command.Named, former.GetNamed()); refused != nil {
+		return refused
+	}
 	// A window that was resumed stays resumed, unless the pause has only that window and is edited.
 	was := former.GetNamed().GetPause()
 	named := resumed(command.Named, was.GetResumedNs(), was.GetResumedMissed())
@@ -57,6 +60,7 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 	if was.GetSchedule() == "" || named.Pause.GetSchedule() == "" {
 		named = command.Named
 	}
+	c.noteMove(wire.ScopeOf(former.GetNamed()), wire.ScopeOf(named))
 	return c.putNamed(named, former)
 }
 
@@ -73,8 +77,18 @@ func resumed(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
 // putNamed adds a version of a definition, and drops old versions by the same limits as for jobs.
 // The new version is dated by the latest stamp, so that no due time after it is decided yet.
 func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedRecord) *orrerypb.Answer {
+	return c.putVersion(named, former, c.addressesOf(named, former))
+}
+
+// putVersion is putNamed with given NamedRecord.addresses.
+func (c *transaction) putVersion(named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string) *orrerypb.Answer {
 	record := &orrerypb.NamedRecord{
 		Named: named, Version: former.GetVersion() + 1, UpdatedNs: c.meta.LastAtNs, Author: c.author, Revision: c.nextRevision(),
+		Addresses:     addresses,
+		ReservesUsers: named.Kind == wire.KindScope && c.raisedTo(versionReservedUsers) && !c.meta.SharesUsers,
+	}
+	if c.trial {
+		return c.suppose(record)
 	}
 	versions := append(slices.Clone(c.s.catalog.orEmpty().versions[refOf(named.Kind, named.Name)]), parseVersion(record))
 	bytes := 0
@@ -130,6 +144,9 @@ func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
 	}
 	c.meta.Revision = c.nextRevision()
 	c.s.catalog = c.s.catalog.with(c.meta, named.Kind, named.Name, versions)
+	if named.Kind == wire.KindScope && before.limitsRuns(named.Name) != c.s.catalog.limitsRuns(named.Name) {
+		c.followQuota(named.Name)
+	}
 	for _, affected := range before.affectedBy(ref) {
 		if countUsers(c.t, affected) > 0 && named.Kind != wire.KindResource && !(named.Kind == wire.KindPause && c.s.knobs["hold-after-pause"]) {
 			c.t.put(walkKey(affected), number(0))
@@ -164,7 +181,7 @@ func (c *transaction) redateNamed(now int64) {
 			if pause := v.Named.Pause; v.UpdatedNs > now {
 				versions[i].NamedRecord = &orrerypb.NamedRecord{
 					Named:   resumed(v.Named, min(pause.GetResumedNs(), now), pause.GetResumedMissed()),
-					Version: v.Version, UpdatedNs: now, Author: v.Author, Revision: c.nextRevision(),
+					Version: v.Version, UpdatedNs: now, Author: v.Author, Revision: c.nextRevision(), Addresses: v.Addresses, ReservesUsers: v.ReservesUsers,
 				}
 			}
 		}

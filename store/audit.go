@@ -20,11 +20,14 @@ const (
 	ActionCreateJob        = "create_job"
 	ActionUpdateJob        = "update_job"
 	ActionDeleteJob        = "delete_job"
+	ActionDetachJob        = "detach_job"
 	ActionEnableJob        = "enable_job"
 	ActionDisableJob       = "disable_job"
 	ActionRunJob           = "run_job"
 	ActionBackfillJob      = "backfill_job"
 	ActionRerunEarly       = "rerun_early"
+	ActionAcknowledge      = "acknowledge"
+	ActionUnacknowledge    = "unacknowledge"
 	ActionCancelBackfill   = "cancel_backfill"
 	ActionClearHistory     = "clear_history"
 	ActionCancelExecution  = "cancel_execution"
@@ -50,6 +53,8 @@ const (
 	ActionRevokeToken      = "revoke_token"
 	ActionLogIn            = "log_in"
 	ActionEndLogin         = "end_login"
+	ActionBookJob          = "book_job"
+	ActionMoveOut          = "move_out" // in the scope that a job, secret or named definition has left
 	ActionCancelBooking    = "cancel_booking"
 	ActionResumePause      = "resume_pause"
 
@@ -79,7 +84,8 @@ const (
 
 // audit writes the row of a command that changed the state.
 func (c *transaction) audit(command *orrerypb.Command, answer *orrerypb.Answer) {
-	if command.Author == nil || !answer.Changed || !c.raisedTo(versionAudit) {
+	left := c.leftScope
+	if c.leftScope = ""; command.Author == nil || !answer.Changed || !c.raisedTo(versionAudit) {
 		return
 	}
 	row := c.actionOf(command, answer)
@@ -89,7 +95,24 @@ func (c *transaction) audit(command *orrerypb.Command, answer *orrerypb.Answer) 
 	if row.Scope = c.scope; command.GetPutJob() != nil || command.GetDeleteJob() != nil { // a list may touch several scopes
 		row.Scope = c.jobs[answer.Uid].Scope
 	}
-	c.addAudit(row)
+	c.auditEachScope(row)
+	if left != "" && c.raisedTo(versionAuditMoves) {
+		what := row.About
+		if named := command.GetWriteNamed().GetNamed(); named != nil {
+			what = named.Kind + " " + what
+		} else if command.GetPutSecret() != nil {
+			what = "secret " + what
+		}
+		to := ifElse(row.Scope == "", "to no scope", "to scope "+row.Scope)
+		c.addAudit(&orrerypb.AuditRecord{Action: ActionMoveOut, Scope: left, Job: row.Job, Version: row.Version, About: strings.TrimSpace(what + " " + to)})
+	}
+}
+
+// noteMove makes the current write's row tell a scope that something has left it.
+func (c *transaction) noteMove(from, to string) {
+	if from != to {
+		c.leftScope = from
+	}
 }
 
 // addAudit writes a row for the current command, unless no client requested it.
@@ -100,8 +123,13 @@ func (c *transaction) addAudit(row *orrerypb.AuditRecord) {
 	c.meta.LastAudit++
 	row.Id, row.AtNs, row.Author, row.Index = c.meta.LastAudit, c.at, c.author, c.s.index
 	c.t.put(auditKey(row.AtNs, row.Id), encode(row))
-	if c.t.kv.count(auditSpace) > auditKept {
-		c.t.del(firstKey(c.t, auditSpace))
+	c.s.trimAudit(c.t)
+}
+
+// trimAudit drops the rows beyond the limit.
+func (s *State) trimAudit(t *tx) {
+	for t.kv.count(auditSpace) > auditKept {
+		t.del(s.nextToDrop(t, auditTable, auditSpace))
 	}
 }
 
@@ -131,6 +159,12 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 		return &orrerypb.AuditRecord{Action: ActionBackfillJob, Job: body.StartBackfill.Jobs[0].Job, Version: answer.Version, Execution: answer.Execution, About: about}
 	case *orrerypb.Command_CancelBackfill:
 		return &orrerypb.AuditRecord{Action: ActionCancelBackfill, Job: loadBackfill(c.t, answer.Execution).Jobs[0].Name, Execution: answer.Execution}
+	case *orrerypb.Command_Acknowledge:
+		a := body.Acknowledge
+		if len(a.Kinds) == 0 {
+			return &orrerypb.AuditRecord{Action: ActionUnacknowledge, Job: a.Job, Version: answer.Version}
+		}
+		return &orrerypb.AuditRecord{Action: ActionAcknowledge, Job: a.Job, Version: answer.Version, About: strings.TrimSuffix(strings.Join(a.Kinds, ", ")+": "+a.Note, ": ")}
 	case *orrerypb.Command_RerunEarly:
 		return &orrerypb.AuditRecord{Action: ActionRerunEarly, Job: body.RerunEarly.Job, Version: answer.Version, Execution: answer.Execution}
 	case *orrerypb.Command_ClearHistory:
@@ -141,9 +175,16 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 			return &orrerypb.AuditRecord{Action: ActionCancelExecution, Execution: x.Id}
 		}
 		return &orrerypb.AuditRecord{Action: ActionCancelExecution, Job: x.JobName, Execution: x.Id}
+	case *orrerypb.Command_Book:
+		if request := body.Book.Request; request.GetSource() == "" && c.raisedTo(versionAuditMoves) { // calls, files and messages are too many
+			return &orrerypb.AuditRecord{Action: ActionBookJob, Job: request.GetName(), Version: answer.Version, Execution: answer.Execution, About: answer.Key}
+		}
 	case *orrerypb.Command_CancelBooking:
 		return &orrerypb.AuditRecord{Action: ActionCancelBooking, Job: body.CancelBooking.Job, About: body.CancelBooking.Key}
 	case *orrerypb.Command_Repair:
+		if body.Repair.Booking != "" {
+			return &orrerypb.AuditRecord{Action: ActionRetryExecution, Job: body.Repair.Job, Execution: c.executions[answer.Execution].Repairs, About: body.Repair.Booking}
+		}
 		x := c.executions[body.Repair.Execution] // likewise
 		return &orrerypb.AuditRecord{Action: ifElse(body.Repair.Done, ActionMarkDone, ActionRetryExecution), Job: x.JobName, Execution: x.Id}
 	case *orrerypb.Command_Release:

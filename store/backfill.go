@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -121,8 +123,8 @@ func (c *transaction) startBackfill(command *orrerypb.StartBackfill, request str
 	answer, id := changedJob(jobs[0]), uint64(0)
 	answer.Execution = c.meta.LastExecution + 1
 	if c.raisedTo(versionDates) {
-		if !c.trimBackfills() {
-			return refuse(orrery.Conflict, "%d backfills are in progress, which is the limit; cancel one or wait", backfillsKept)
+		if refused := c.makeRoomForBackfill(jobs[0].Scope); refused != nil {
+			return refused
 		}
 		id = answer.Execution
 		c.openBackfill(id, command, jobs)
@@ -130,8 +132,9 @@ func (c *transaction) startBackfill(command *orrerypb.StartBackfill, request str
 	for i, part := range command.Jobs {
 		for n, due := range part.DueNs {
 			x := c.newExecution(jobs[i], orrery.CauseBackfill)
-			x.DueNs, x.Date, x.Given, x.RequestId = due, c.dateAt(part.Dates, n), part.Values, request
+			x.DueNs, x.Date, x.Given, x.RequestId, x.Author = due, c.dateAt(part.Dates, n), part.Values, request, c.starter()
 			joinBackfill(x, id, command.Request.GetParallel())
+			c.touch(x)
 			c.admit(jobs[i], x, nil)
 		}
 	}
@@ -139,31 +142,34 @@ func (c *transaction) startBackfill(command *orrerypb.StartBackfill, request str
 	return answer
 }
 
-// trimBackfills makes room for a record by dropping the oldest one that has ended.
-func (c *transaction) trimBackfills() bool {
-	if c.t.kv.count(backfillSpace) < backfillsKept {
-		return true
+// makeRoomForBackfill makes room for a scope's record by dropping the oldest one that has ended, of the team that has most.
+func (c *transaction) makeRoomForBackfill(scope string) *orrerypb.Answer {
+	if c.s.hasTeams() {
+		c.flush() // updates the index
 	}
-	for _, id := range allIDs(c.t, backfillSpace) {
-		if loadBackfill(c.t, id).Open == 0 {
-			c.t.del(backfillKey(id))
-			return true
-		}
+	open, ended := c.s.backfillsByScope(c.t)
+	f := fillOf(lengths(open), scope, backfillsKept)
+	if f.all >= backfillsKept {
+		return refuse(orrery.Conflict, "%d backfills are in progress, which is the limit; cancel one or wait", backfillsKept)
 	}
-	return false
+	refused := c.checkShare(scope, f, 1, "backfills in progress", "cancel one or wait")
+	if refused == nil && c.t.kv.count(backfillSpace) >= backfillsKept {
+		c.t.del(backfillKey(oldestOfMost(ended)))
+	}
+	return refused
 }
 
 // openBackfill writes the record of a new backfill. The record also lists the jobs that run after
 // the given ones, as other jobs may wait for those.
 func (c *transaction) openBackfill(id uint64, command *orrerypb.StartBackfill, jobs []*job) {
-	b := &orrerypb.BackfillRecord{Id: id, Request: command.Request, CreatedNs: c.at, Author: c.author}
+	b := &orrerypb.BackfillRecord{Id: id, Request: command.Request, CreatedNs: c.at, Author: c.author, Reach: c.reach()}
 	for i, j := range jobs {
 		n := uint64(len(command.Jobs[i].DueNs))
-		addPart(b, j).Total, b.Open = n, b.Open+n
+		c.addPart(b, j).Total, b.Open = n, b.Open+n
 	}
 	for _, j := range jobs {
 		for _, uid := range c.descendants(j, edgeNeeds) {
-			addPart(b, c.job(uid))
+			c.addPart(b, c.job(uid))
 		}
 	}
 	c.t.put(backfillKey(id), encode(b))
@@ -202,9 +208,9 @@ func partOf(b *orrerypb.BackfillRecord, uid uint64) *orrerypb.BackfillJob {
 }
 
 // addPart is like partOf, but adds the job if necessary.
-func addPart(b *orrerypb.BackfillRecord, j *job) *orrerypb.BackfillJob {
+func (c *transaction) addPart(b *orrerypb.BackfillRecord, j *job) *orrerypb.BackfillJob {
 	if partOf(b, j.Uid) == nil {
-		b.Jobs = append(b.Jobs, &orrerypb.BackfillJob{Name: j.Name, Uid: j.Uid})
+		b.Jobs = append(b.Jobs, &orrerypb.BackfillJob{Name: j.Name, Uid: j.Uid, Scope: ifElse(c.raisedTo(versionReach), j.Scope, "")})
 	}
 	return partOf(b, j.Uid)
 }
@@ -212,7 +218,7 @@ func addPart(b *orrerypb.BackfillRecord, j *job) *orrerypb.BackfillJob {
 // countInBackfill counts the end of an execution in its backfill.
 func (c *transaction) countInBackfill(j *job, x *execution) {
 	c.updateBackfill(x.Backfill, func(b *orrerypb.BackfillRecord) {
-		part := addPart(b, j)
+		part := c.addPart(b, j)
 		b.Open--
 		if i, known := slices.BinarySearch(part.FailedDates, x.Date); !known && c.raisedTo(versionGate) && leavesDateUndone(x) {
 			part.FailedDates = slices.Insert(part.FailedDates, i, x.Date)
@@ -240,13 +246,14 @@ func leavesDateUndone(x *execution) bool {
 	return x.Outcome != uint32(orrery.OutcomeSucceeded) && !slices.Contains(notMeant, orrery.Reason(x.Reason))
 }
 
-// stopOnFailure cancels the backfill of a closed execution, if that has failed and the request says so.
+// stopOnFailure cancels the backfill of a closed execution, if that has failed and the request says so. It acts for the
+// backfill's author: the runs of other scopes neither stop it nor are stopped.
 func (c *transaction) stopOnFailure(x *execution) {
 	if !isFailure(x.Outcome) || !c.raisedTo(versionGate) {
 		return
 	}
-	if b := loadBackfill(c.t, x.Backfill); b.GetRequest().GetStopOnFailure() && b.Cancelled == nil && b.Open > 0 {
-		c.cancelBackfill(&orrerypb.CancelBackfill{Id: b.Id})
+	if b := loadBackfill(c.t, x.Backfill); b.GetRequest().GetStopOnFailure() && b.Cancelled == nil && b.Open > 0 && reach(b.Reach).has(x.Scope) {
+		c.cancelWithin(b, b.Reach, false)
 	}
 }
 
@@ -289,8 +296,8 @@ func (c *transaction) stopBackfill(b *orrerypb.BackfillRecord, stop func(*execut
 	c.reviewBackfill(b.Id)
 }
 
-// cancelBackfill cancels the executions that have not started. Runs that are allowed to finish still
-// start their dependents.
+// cancelBackfill cancels the executions that have not started, in the scopes in which the author has the role run. Runs
+// that are allowed to finish still start their dependents.
 func (c *transaction) cancelBackfill(command *orrerypb.CancelBackfill) *orrerypb.Answer {
 	b := loadBackfill(c.t, command.Id)
 	switch {
@@ -298,24 +305,44 @@ func (c *transaction) cancelBackfill(command *orrerypb.CancelBackfill) *orrerypb
 		return refuse(orrery.NotFound, "no backfill %d", command.Id)
 	case b.Open == 0:
 		return refuse(orrery.Conflict, "backfill %d has ended", command.Id)
+	case c.s.knobs["cancel-reaches-all"]:
+		return c.cancelWithin(b, nil, command.Running)
 	}
-	answer := &orrerypb.Answer{Execution: b.Id, Changed: b.Cancelled == nil || command.Running && !b.Cancelled.Running}
+	return c.cancelWithin(b, c.reach(), command.Running)
+}
+
+// cancelWithin cancels the part of an open backfill that is in some scopes.
+func (c *transaction) cancelWithin(b *orrerypb.BackfillRecord, within reach, running bool) *orrerypb.Answer {
+	cancelled := &orrerypb.CancelBackfill{Id: b.Id, Running: running, Reach: within}
+	if former := b.Cancelled; former != nil && (former.Running || !running) {
+		cancelled.Running, cancelled.Reach = former.Running, within.with(former.Reach)
+	}
+	answer := &orrerypb.Answer{Execution: b.Id, Changed: !proto.Equal(cancelled, b.Cancelled)}
 	if answer.Changed {
-		b.Cancelled = &orrerypb.CancelBackfill{Id: b.Id, Running: command.Running}
+		b.Cancelled = cancelled
 		c.t.put(backfillKey(b.Id), encode(b))
 		c.emit(&orrerypb.Event{Kind: EventBackfillCancelled, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Scope: c.scopeOf(b.Jobs[0].Uid), Backfill: b.Id})
 	}
 	c.stopBackfill(b, func(x *execution) {
-		if (command.Running || len(x.Slots) == 0) && !c.s.knobs["cancel-strands-backfill"] {
-			answer.Changed = c.stopAttempts(x, orrery.ReasonUser) || answer.Changed
+		if (running || len(x.Slots) == 0) && within.has(x.Scope) && !c.s.knobs["cancel-strands-backfill"] && c.stopAttempts(x, orrery.ReasonUser) {
+			answer.Changed = true
+			c.touch(x)
 		}
 	})
 	return answer
 }
 
+// cancellationOf returns the cancellation of an execution's backfill, or nil if there is none that reaches it.
+func (c *transaction) cancellationOf(x *execution) *orrerypb.CancelBackfill {
+	if cancelled := loadBackfill(c.t, x.Backfill).GetCancelled(); reach(cancelled.GetReach()).has(x.Scope) {
+		return cancelled
+	}
+	return nil
+}
+
 // cancelledWithBackfill reports whether the cancellation of its backfill ended an execution.
 func (c *transaction) cancelledWithBackfill(x *execution) bool {
-	return x.Outcome == uint32(orrery.OutcomeCancelled) && loadBackfill(c.t, x.Backfill).GetCancelled() != nil
+	return x.Outcome == uint32(orrery.OutcomeCancelled) && c.cancellationOf(x) != nil
 }
 
 // droppedWithBackfill reports whether an execution was cancelled with its backfill before it started. That is no outcome

@@ -124,6 +124,7 @@ func (s *State) Adapt(as Raised) Restoration {
 	s.meta, s.index, s.term = m, as.Index, as.Term
 	s.keepAudit(as.Audit)
 	tokens := s.keepAccess(as)
+	s.kv.update(s.trimAudit) // by the scopes that were kept
 	missed := s.settleMissed(as)
 	return Restoration{Pauses: pausesOf(s.meta), Missed: missed, Tokens: tokens}
 }
@@ -146,9 +147,6 @@ func (s *State) keepAudit(rows []*orrerypb.AuditRecord) {
 				row.Id = s.meta.LastAudit
 			}
 			t.put(auditKey(row.AtNs, row.Id), encode(row))
-		}
-		for t.kv.count(auditSpace) > auditKept {
-			t.del(firstKey(t, auditSpace))
 		}
 	})
 }

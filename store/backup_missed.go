@@ -168,9 +168,9 @@ func (c backupTransaction) keepPauses() {
 
 // restoreNamed writes a definition of another state, unless this one has it.
 func (c *transaction) restoreNamed(record *orrerypb.NamedRecord) {
-	if former := c.s.catalog.current(refOf(record.Named.Kind, record.Named.Name)); !protobuf.Equal(record.Named, former.GetNamed()) {
+	if former := c.s.catalog.current(refOf(record.Named.Kind, record.Named.Name)); !protobuf.Equal(record.Named, former.GetNamed()) || !slices.Equal(record.Addresses, former.Addresses) {
 		c.author, c.meta.LastAtNs = record.Author, max(c.meta.LastAtNs, c.at)
-		c.putNamed(record.Named, former)
+		c.putVersion(record.Named, former, record.Addresses)
 	}
 }
 

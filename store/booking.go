@@ -16,6 +16,7 @@ import (
 // room, becomes an execution, and is then kept as done, so that the same key never runs twice.
 //
 //	waits ──time, room──▶ has an execution ──closed──▶ done ──a week──▶ forgotten
+//	                             ▲─────────repair────────┘
 //
 // Bookings start by the leader's commands, Book itself or Fire, and in the place of a backfill's next run.
 
@@ -54,6 +55,7 @@ func (c *transaction) book(command *orrerypb.Book) *orrerypb.Answer {
 	postpones := c.raisedTo(versionGate) && former.GetSource() == "" && request.Source == "" && request.AtNs > c.at
 	replaces := isWaiting(former) && (former.Dated && former.AtNs > c.at || postpones)
 	if former != nil && !replaces && !c.s.knobs["forget-booking-key"] {
+		answer.Changed = c.addSeenBy(j, key, former, request.Member)
 		return answer
 	}
 	if refused := cmp.Or(c.checkJobVersion(j.Name, j, 0, command.Base), refuseElsewhere(j)); refused != nil {
@@ -63,16 +65,28 @@ func (c *transaction) book(command *orrerypb.Book) *orrerypb.Answer {
 		AtNs: cmp.Or(request.AtNs, c.at), Dated: request.AtNs != 0, Date: command.Date,
 		Values: request.Values, Source: request.Source, Member: request.Member, Author: c.author,
 	}
+	if c.raisedTo(versionRetries) {
+		b.Body = request.Body
+	}
+	if b.Member != "" && c.raisedTo(versionSources) {
+		b.SeenBy = []string{b.Member}
+	}
 	mayStart := !command.Paused && !c.revised && !c.meta.Paused && !c.isPaused(j)
 	startsNow := mayStart && enabled(j.JobState) && hasRoom(j.JobState, j.def) && b.AtNs <= c.at && !isDue(j.BookedNs, c.at)
+	var noRoom *orrerypb.Answer
+	if former == nil && !startsNow {
+		noRoom = c.checkRoomToWait(j.Scope)
+	}
 	switch {
 	case c.isOver(j):
 		return refuse(orrery.Conflict, "job %q has expired or is over, and runs no more", j.Name)
 	case request.NeedsRoom && !startsNow:
 		return &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "the job cannot start another run now", NoRoom: true}
+	case noRoom != nil:
+		return noRoom
 	case former == nil && !c.makeSpaceForBooking():
 		return refuse(orrery.Conflict, "%d bookings have not run yet, which is the most the cluster keeps; cancel some, or wait", c.t.kv.count(bookingSpace))
-	case !startsNow && c.s.knobs["lose-booking"]:
+	case request.OnlyAsks && c.raisedTo(versionSources), !startsNow && c.s.knobs["lose-booking"]:
 		return answer
 	}
 	c.setBooking(j, key, b)
@@ -105,11 +119,7 @@ func (c *transaction) startBookings(j *job, limit uint32) (some bool) {
 		_, key := firstBooking(c.t, bookedSpace, j.Uid)
 		b, x := loadBooking(c.t, j.Uid, key), c.newExecution(j, orrery.CauseBooking)
 		x.Booking, x.DueNs, x.Date, x.Given, x.Source, x.Author = key, b.AtNs, b.Date, b.Values, b.Source, b.Author
-		if b.Member != "" && j.def.Job.Placement(c.s.Config()).Targets == orrery.TargetsAll {
-			x.Members = []string{b.Member} // each member has a folder of its own
-		} else {
-			x.Prefers = b.Member
-		}
+		c.placeBooked(j, x, b)
 		b.Execution, b.Values, some = x.Id, nil, true
 		c.setBooking(j, key, b)
 		switch {
@@ -126,21 +136,54 @@ func (c *transaction) startBookings(j *job, limit uint32) (some bool) {
 	return some
 }
 
+// placeBooked sends the run of a file to the member that has it.
+func (c *transaction) placeBooked(j *job, x *execution, b *orrerypb.Booking) {
+	if b.Member != "" && j.def.Job.Placement(c.s.Config()).Targets == orrery.TargetsAll {
+		x.Members = []string{b.Member} // each member has a folder of its own
+	} else {
+		x.Prefers, x.SeenBy = b.Member, b.SeenBy
+	}
+}
+
+// maxSeenBy is how many members a booking remembers for its file: enough to outlast failures.
+const maxSeenBy = 16
+
+// addSeenBy notes that another member has the file of a booking, so that its run, retries and repairs may go there too. It
+// reports whether that is new.
+func (c *transaction) addSeenBy(j *job, key string, b *orrerypb.Booking, member string) bool {
+	if member == "" || len(b.SeenBy) == 0 || len(b.SeenBy) >= maxSeenBy || slices.Contains(b.SeenBy, member) || b.Outcome == uint32(orrery.OutcomeSucceeded) {
+		return false
+	}
+	b.SeenBy = append(b.SeenBy, member)
+	c.setBooking(j, key, b)
+	if x := c.runOf(j, key, b); x != nil && len(x.SeenBy) > 0 {
+		x.SeenBy = b.SeenBy
+		if c.save(x); !x.closed() {
+			c.emitExecution(x, &orrerypb.Event{Kind: EventFileSeen, Member: member, Rank: x.Rank})
+		}
+	}
+	return true
+}
+
 // startBookingFirst gives a job's room to a booking that is due, before the next run of a backfill takes it. It reports
 // whether there was one.
 func (c *transaction) startBookingFirst(j *job) bool {
 	return c.raisedTo(versionGate) && !c.meta.Paused && !c.isPaused(j) && !j.justPaused && c.startBookings(j, 1)
 }
 
-// endBooking marks the booking of a closed execution as done.
+// endBooking marks the booking of a closed execution as done. Unless that has succeeded, it keeps what a retry needs.
 func (c *transaction) endBooking(j *job, x *execution) {
-	if x.Booking == "" {
+	key, b := c.bookingOf(x)
+	if b == nil {
 		return
 	}
-	if b := loadBooking(c.t, j.Uid, x.Booking); b.GetExecution() == x.Id {
-		b.AtNs, b.Outcome, b.Reason = c.at, x.Outcome, x.Reason
-		c.setBooking(j, x.Booking, b)
+	b.AtNs, b.Outcome, b.Reason = c.at, x.Outcome, x.Reason
+	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
+		b.Body = nil
+	} else if c.raisedTo(versionRetries) {
+		b.DueNs, b.Values, b.Scope = x.DueNs, x.Given, x.Scope
 	}
+	c.setBooking(j, key, b)
 }
 
 // cancelBooking removes a booking that waits. A booking made by a trigger is kept as done, or the
@@ -161,7 +204,7 @@ func (c *transaction) cancelBooking(command *orrerypb.CancelBooking) *orrerypb.A
 	case b.Source == "":
 		b = nil
 	default:
-		b.AtNs, b.Outcome, b.Reason, b.Values = c.at, uint32(orrery.OutcomeCancelled), string(orrery.ReasonUser), nil
+		b.AtNs, b.Outcome, b.Reason, b.Values, b.Body = c.at, uint32(orrery.OutcomeCancelled), string(orrery.ReasonUser), nil, nil
 	}
 	c.setBooking(j, command.Key, b)
 	c.emitJob(j, &orrerypb.Event{Kind: EventBookingCancelled, Name: command.Key})
@@ -190,7 +233,7 @@ func bookingIndexKey(uid uint64, key string, b *orrerypb.Booking) string {
 	return ifElse(isWaiting(b), bookedSpace, doneSpace) + number(uid) + "/" + instant(b.AtNs) + key
 }
 
-// setBooking replaces a booking, with its index key and counters. nil deletes it.
+// setBooking replaces a booking, with its index keys and counters. nil deletes it.
 func (c *transaction) setBooking(j *job, key string, b *orrerypb.Booking) {
 	count := func(b *orrerypb.Booking, value string, by uint64) {
 		c.meta.BookingBytes += by * bookingSize(key, value)
@@ -199,18 +242,26 @@ func (c *transaction) setBooking(j *job, key string, b *orrerypb.Booking) {
 		} else if b.Outcome != 0 {
 			j.BookingsDone += by
 		}
+		if c.listsAsFailed(b) {
+			j.BookingsFailed += by
+		}
 	}
 	row := bookingKey(j.Uid, key)
 	if value, had := c.t.get(row); had {
 		former := loadBooking(c.t, j.Uid, key)
 		c.t.del(bookingIndexKey(j.Uid, key, former))
-		c.t.del(row)
+		if c.t.del(row); c.listsAsFailed(former) {
+			c.t.del(failedKey(j.Uid, key, former))
+		}
 		count(former, value, math.MaxUint64) // minus one
 	}
 	if b != nil {
 		value := encode(b)
 		if c.t.put(row, value); bookingIndexKey(j.Uid, key, b) != "" {
 			c.t.put(bookingIndexKey(j.Uid, key, b), "")
+		}
+		if c.listsAsFailed(b) {
+			c.t.put(failedKey(j.Uid, key, b), "")
 		}
 		count(b, value, 1)
 	}
@@ -281,7 +332,7 @@ func (c *transaction) dropBooking(j *job) {
 // makeSpaceForBooking drops done bookings, from the jobs that have the most, until another booking fits.
 func (c *transaction) makeSpaceForBooking() bool {
 	for c.t.kv.count(bookingSpace) >= c.s.maxBookings || c.meta.BookingBytes >= bookingBytesKept {
-		uid, some := lastID(c.t, doneCountSpace)
+		uid, some := c.mostDone()
 		if !some {
 			return false
 		}
@@ -347,6 +398,9 @@ func (c backupTransaction) settleBookings() {
 			b := new(orrerypb.Booking)
 			if decode(started[id], b); b.Outcome == 0 {
 				b.AtNs, b.Outcome, b.Reason = c.at, uint32(orrery.OutcomeLost), string(orrery.ReasonRestored)
+				if former != nil && c.raisedTo(versionRetries) {
+					b.DueNs, b.Values, b.Scope = former.AtNs, former.Values, j.Scope
+				}
 			}
 			c.setBooking(j, id[1], b)
 		}
@@ -389,33 +443,53 @@ func (s *State) Booked(now time.Time, limit int) (jobs []BookedJob, next time.Ti
 	return jobs, next
 }
 
-// bookings lists the waiting or the done bookings of a job by time, or returns one by its key.
+// bookings lists the waiting, the done or the failed bookings of a job by time, or returns one by its key.
 func (q query) bookings(req *orrerypb.ListBookingsRequest, r *orrerypb.Response) error {
 	uid, ok := q.lookup(req.Job)
 	if !ok {
 		return noJob(req.Job)
 	}
 	show := func(key string) {
-		b := loadBooking(q.t, uid, key)
+		b := q.booking(uid, key)
+		if !req.Body || req.Key == "" {
+			b.Body = nil
+		}
 		b.Key, r.Bookings = key, append(r.Bookings, b)
 	}
 	if req.Key != "" {
 		if loadBooking(q.t, uid, req.Key) == nil {
-			return orrery.Errorf(orrery.NotFound, "job %q has no booking %q; done ones are kept for a week", req.Job, req.Key)
+			return noBooking(req.Job, req.Key)
 		}
 		show(req.Key)
 		return nil
 	}
 	j, limit := loadJob(q.t, uid), int(min(cmp.Or(req.Limit, bookingsListed), bookingsListed))
-	prefix := ifElse(req.Done, doneSpace, bookedSpace) + number(uid) + "/"
+	space := bookedSpace
+	switch r.Total = j.Bookings; {
+	case req.Failed:
+		space, r.Total = failedSpace, j.BookingsFailed
+	case req.Done:
+		space, r.Total = doneSpace, j.BookingsDone
+	}
+	prefix := space + number(uid) + "/"
 	q.t.scan(prefix, prefix+instant(req.AfterNs)+req.AfterKey+"\x00", func(key, _ string) bool {
 		if r.Cut = len(r.Bookings) == limit; !r.Cut {
 			show(key[len(prefix)+16:])
 		}
 		return !r.Cut
 	})
-	if r.Total = j.Bookings; req.Done {
-		r.Total = j.BookingsDone
-	}
 	return nil
+}
+
+// booking returns a booking that exists. Its key moves with its job, but what a run was given stays in that run's scope.
+func (q query) booking(uid uint64, key string) *orrerypb.Booking {
+	b := loadBooking(q.t, uid, key)
+	if b.DueNs != 0 && !q.sees(b.Scope) {
+		b.Values, b.Body, b.Author = nil, nil, nil
+	}
+	return b
+}
+
+func noBooking(job, key string) error {
+	return orrery.Errorf(orrery.NotFound, "job %q has no booking %q; done ones are kept for a week", job, key)
 }

@@ -47,7 +47,7 @@ func (c *transaction) runOnBoot(j *job, place *orrerypb.Place, date int32) {
 	c.endEarlierBoot(j, place.Member)
 	c.makeWay(j, laneCurrent)
 	if c.mayStartAnother(j, laneCurrent) {
-		if len(j.def.Job.Uses) > 0 {
+		if x.usesResources() {
 			x.Members = []string{place.Member} // it waits there for its resources
 		}
 		c.start(x, []*orrerypb.Place{place})

@@ -24,7 +24,9 @@ type Catalog struct {
 	unreadable    map[string]string            // why the other pauses cannot be read, by name
 	pausesUsing   map[string][]string          // names of pauses, by the ref of a calendar
 	scopes        map[string]*orrery.Scope     // by name
-	grants        map[string][]orrery.Grant    // by group
+	grants        map[string][]orrery.Grant    // by the entry of a person that gets them
+	programs      programs
+	confining     orrery.Scopes // the same scopes, for placing jobs
 }
 
 // namedVersion is one version of a named definition.

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -15,7 +14,7 @@ import (
 // is one transaction.
 
 // chain adds the jobs that run after a closed execution to the outbox.
-func (c *transaction) chain(x *execution) {
+func (c *transaction) chain(x *execution, handed *orrerypb.Handed) {
 	tree, dependents := c.tree(x)
 	if tree == nil {
 		return
@@ -24,7 +23,7 @@ func (c *transaction) chain(x *execution) {
 		tree.Ended = slices.DeleteFunc(tree.Ended, func(p *orrerypb.Parent) bool { return p.Job == x.JobName })
 	}
 	if len(dependents) > 0 {
-		tree.Ended = append(tree.Ended, c.asParent(x))
+		tree.Ended = append(tree.Ended, c.asParent(x, handed))
 		if tree.Inherited == nil && !c.s.knobs["chain-forgets-params"] {
 			tree.Inherited = rootValues(x)
 		}
@@ -146,7 +145,7 @@ func (c *transaction) queueChild(tree *orrerypb.TreeRecord, last *execution, chi
 		Root: tree.Root, Parents: parents, CreatedNs: c.at, Date: last.Date, Backfill: last.Backfill, Inherited: tree.Inherited,
 	}
 	c.updateBackfill(row.Backfill, func(b *orrerypb.BackfillRecord) {
-		addPart(b, child).Total++
+		c.addPart(b, child).Total++
 		b.Open++
 	})
 	tree.Open++
@@ -157,28 +156,6 @@ func (c *transaction) queueChild(tree *orrerypb.TreeRecord, last *execution, chi
 		c.t.put(outboxKey(parent, child.Uid), encode(row))
 	}
 	c.emitJob(child, &orrerypb.Event{Kind: EventOutboxAdded, Parent: parent, Root: tree.Root})
-}
-
-// asParent returns the part of an execution that its children see.
-func (c *transaction) asParent(x *execution) *orrerypb.Parent {
-	p := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: x.Outcome, Output: outputOf(x.ExecutionRecord)}
-	if !c.raisedTo(versionValues) {
-		return p
-	}
-	for _, slot := range x.Slots { // the first that is not 0
-		p.ExitCode = cmp.Or(p.ExitCode, lastAttempt(slot).GetResult().GetExitCode())
-	}
-	p.Results, p.LeftOut = ResultsOf(x.ExecutionRecord)
-	return p
-}
-
-// outputOf concatenates the output of the last attempts of all slots.
-func outputOf(x *orrerypb.ExecutionRecord) []byte {
-	var output []byte
-	for _, slot := range x.Slots {
-		output = append(output, lastAttempt(slot).GetResult().GetOutput()...)
-	}
-	return output[:min(len(output), orrery.MaxChainOutput)]
 }
 
 // outboxOf returns the decisions that are due for a job.
@@ -208,7 +185,7 @@ func (c *transaction) runAfter(key *orrerypb.OutboxKey) *orrerypb.Answer {
 		c.skip(x, orrery.ReasonOver, 0)
 	case c.raisedTo(versionEarly) && j.def.Record.Job.StartsAtNs > c.at:
 		c.skip(x, orrery.ReasonEarly, 0)
-	case loadBackfill(c.t, x.Backfill).GetCancelled().GetRunning():
+	case c.cancellationOf(x).GetRunning():
 		c.emitCreated(x)
 		c.stopAttempts(x, orrery.ReasonUser)
 	default:
@@ -236,7 +213,7 @@ func (c *transaction) takeFromOutbox(key *orrerypb.OutboxKey) (*job, *execution)
 		c.saveJob(j)
 	}
 	x := c.newExecution(j, orrery.CauseChain)
-	x.Root, x.Parents, x.Date, x.Inherited = row.Root, row.Parents, row.Date, c.inherit(j, row.Inherited)
+	x.Root, x.Parents, x.Date, x.Inherited = row.Root, c.receive(j, row.Parents), row.Date, c.inherit(j, row.Inherited)
 	if c.s.knobs["chain-takes-today"] {
 		x.Date = int32(c.date())
 	}

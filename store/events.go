@@ -15,6 +15,8 @@ const (
 	EventJobEnabled  = "job_enabled"  // next
 	EventJobDisabled = "job_disabled" //
 
+	EventAcknowledged = "acknowledged" // a person knows of the job's problems, or has withdrawn that
+
 	EventDecided = "decided" // the head due was decided; next, number of fires, and skips: due to skipped_to, reason, name of the pause
 
 	EventDueMoved   = "due_moved"   // the head moved from due to next, because of newer zone data, a new zone of the cluster, or a calendar
@@ -35,6 +37,7 @@ const (
 
 	EventBooked           = "booked"            // name: the key, due; reason: replaced
 	EventBookingCancelled = "booking_cancelled" // name: the key
+	EventFileSeen         = "file_seen"         // another member has the file of an open execution: member, rank
 	EventBookingsDue      = "bookings_due"      // a booking of the job can start at next, which is earlier than before
 
 	EventExecutionCreated = "execution_created" // execution, due, date, parent, root
@@ -120,7 +123,7 @@ func (c *transaction) emitCreated(x *execution) {
 }
 
 func (c *transaction) emitReady(x *execution) {
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: len(x.def.Job.Uses) > 0})
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: x.usesResources()})
 }
 
 // emitAttempt adds an event about the current or an earlier attempt of a slot.
@@ -134,7 +137,7 @@ func (c *transaction) emitClosed(x *execution) {
 	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Date: x.Date, Root: x.Root}
 	if x.Outcome == uint32(orrery.OutcomeSkipped) {
 		e.Kind, e.SkippedToNs, e.Parent, e.Name = EventSkipped, x.SkippedToNs, x.Blocker, x.Pause
-		e.Lined = x.def != nil && len(x.def.Job.Uses) > 0
+		e.Lined = x.usesResources()
 	}
 	c.emitExecution(x, e)
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -115,6 +116,7 @@ func (c *transaction) reportLate(j *job, late *orrerypb.Forecast) {
 		query{c.s, c.t, orrery.Rights{j.Scope: orrery.RoleRead}}.maskForecast(late)
 	}
 	j.Late = late
+	unacknowledge(j, func(kind attention.Kind) bool { return kind == attention.Late }) // that was another promise
 	c.addTrouble(j, orrery.NewsLate)
 	c.emitJob(j, &orrerypb.Event{Kind: EventLate, Date: late.Date, DueNs: late.ByNs, NextNs: late.ExpectedNs, Reason: late.Path[0]})
 	own, members := j.def.Job.Notify.Receivers(c.notifies(j.Scope), orrery.Occasion{News: orrery.NewsLate})

@@ -50,7 +50,7 @@ func (c *transaction) shed(j *job, x *execution) bool {
 		return false
 	case source == gate.Chain:
 		return c.shedChained(j, x)
-	case source != gate.DueTime, len(j.def.Job.Uses) == 0, j.def.Job.StartDeadline > 0, j.Open-j.Waiting < gate.MaxInLine, c.s.knobs["pile-up"]:
+	case source != gate.DueTime, !x.usesResources(), j.def.Job.StartDeadline > 0, j.Open-j.Waiting < gate.MaxInLine, c.s.knobs["pile-up"]:
 		return false
 	}
 	inLine := slices.DeleteFunc(openIDs(c.t, j.Uid), func(id uint64) bool {
@@ -116,6 +116,7 @@ func (c *transaction) update(j *job, x *execution) bool {
 	}
 	c.leaveLine(x)
 	x.def, x.JobVersion, x.Scope, x.Inherited = j.def, j.Version, j.Scope, c.inherit(j, x.Inherited)
+	x.Parents, x.UnderQuota = c.receive(j, x.Parents), c.isUnderQuota(x)
 	if x.Revision++; x.Backfill == 0 {
 		x.Rank = rankOf(j.def.Job.Priority)
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -73,6 +74,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	}
 	c.countFailures(j, x)
 	c.endBooking(j, x)
+	handed := takeHanded(x)
 	switch {
 	case c.s.noHistory:
 		c.drop(x)
@@ -88,7 +90,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	c.emitClosed(x)
 	c.countInBackfill(j, x)
 	if x.SkippedToNs == 0 { // a gap of due times is not an end
-		c.chain(x)
+		c.chain(x, handed)
 	}
 	if outcome != orrery.OutcomeSkipped {
 		c.notifyEnd(x, end)
@@ -253,12 +255,32 @@ func extendsSkip(last, x *orrerypb.ExecutionRecord) bool {
 
 // trim cuts a job's history to its limit. The history of a deleted job only expires.
 func (c *transaction) trim(j *job) {
-	for c.setSkipsApart(j); !j.Deleted && !c.s.noHistory; {
+	if c.setSkipsApart(j); j.Moved && !j.Deleted {
+		c.trimInScope(j)
+		return
+	}
+	for !j.Deleted && !c.s.noHistory {
 		id, ok := c.surplus(j)
 		if !ok {
 			return
 		}
 		c.drop(c.execution(id))
+	}
+}
+
+// trimInScope is trim for a job that has moved. What it has left in other scopes does not count, and only expires.
+func (c *transaction) trimInScope(j *job) {
+	elsewhere := func(id uint64) bool { return c.scopeOfExecution(id) != j.Scope }
+	runs, skips := slices.DeleteFunc(allIDs(c.t, pastPrefix(j.Uid)), elsewhere), slices.DeleteFunc(allIDs(c.t, skipPrefix(j.Uid)), elsewhere)
+	if j.Open == 0 && j.Kept == uint64(len(runs)+len(skips)) {
+		j.Moved = false
+		c.saveJob(j)
+	}
+	history := int(runsKept(j.def))
+	for _, id := range slices.Concat(runs[:max(0, len(runs)-history)], skips[:max(0, len(skips)-min(history, skipsKept))]) {
+		if id != j.LastFailure {
+			c.drop(c.execution(id))
+		}
 	}
 }
 
@@ -286,7 +308,8 @@ func (c *transaction) surplus(j *job) (id uint64, ok bool) {
 }
 
 // clearHistory deletes the closed executions of a job and resets its counters and latest
-// outcomes. Open executions stay, and count when they end.
+// outcomes. Open executions stay, and count when they end. Those of a former scope stay too,
+// unless the author may write there.
 //
 // Its cost is bounded by the job's history limit, like that of an edit that shortens the history.
 func (c *transaction) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Answer {
@@ -294,7 +317,9 @@ func (c *transaction) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Ans
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}
-	past := pastIDs(c.t, j.Uid)
+	past := slices.DeleteFunc(pastIDs(c.t, j.Uid), func(id uint64) bool {
+		return c.raisedTo(versionReach) && !c.rights.May(orrery.RoleWrite, c.scopeOfExecution(id)) && !c.s.knobs["clear-reaches-all"]
+	})
 	if len(past) == 0 && !hasCounts(j) {
 		return &orrerypb.Answer{Uid: j.Uid, Version: j.Version}
 	}
@@ -303,7 +328,7 @@ func (c *transaction) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Ans
 	}
 	j.SuccessCount, j.ErrorCount, j.LastOutcome, j.Partly = 0, 0, 0, false
 	j.LastSuccessNs, j.LastErrorNs = 0, 0
-	j.SkipCount, j.LastSkipNs = 0, 0
+	j.SkipCount, j.LastSkipNs = j.SkipsKept, 0
 	j.CountsSinceNs = c.at
 	c.saveJob(j)
 	c.emitJob(j, &orrerypb.Event{Kind: EventHistoryCleared, Count: uint64(len(past))})
@@ -311,4 +336,6 @@ func (c *transaction) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Ans
 }
 
 // hasCounts reports whether a job has any record of how its executions ended.
-func hasCounts(j *job) bool { return j.LastOutcome != 0 || j.SuccessCount+j.ErrorCount+j.SkipCount > 0 }
+func hasCounts(j *job) bool {
+	return j.LastOutcome != 0 || j.SuccessCount+j.ErrorCount > 0 || j.SkipCount > j.SkipsKept
+}

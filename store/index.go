@@ -35,7 +35,7 @@ func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 		keys = append(keys, indexKey{key: awaitPrefix(x.Uid, x.Date) + number(x.Id)})
 	case waitsInLane(x):
 		keys = append(keys, indexKey{key: queueKey(x.Uid, laneOf(x), x.Id)})
-	case len(x.Slots) == 0 && len(def.Job.Uses) > 0:
+	case len(x.Slots) == 0 && UsesResources(x, def):
 		keys = append(keys, indexKey{key: inLineSpace + number(x.Id)})
 	case len(x.Slots) == 0:
 		keys = append(keys, indexKey{key: readyKey(TurnOf(x.Rank, orrery.ExecutionID(x.Id)))})

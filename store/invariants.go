@@ -41,6 +41,7 @@ func (s *State) CheckInvariants() error {
 		a.checkBackfills()
 		a.checkRequests()
 		a.checkMeta()
+		a.checkLedgers()
 		a.checkIndices()
 	})
 	return errors.Join(a.wrong...)
@@ -177,6 +178,7 @@ func (a *checker) checkExecution(x *orrerypb.ExecutionRecord) {
 	}
 	if open {
 		a.want[defKey(x.Uid, x.JobVersion)] = ""
+		a.must(x.UnderQuota == (!x.Elsewhere && a.s.catalog.limitsRuns(x.Scope)), "execution %d has missed a change of its scope's quota", x.Id)
 		if x.Root != x.Id {
 			a.trees[x.Root]++
 		}
@@ -366,14 +368,18 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 // kept, and that the job's references to its latest ones are right.
 func (a *checker) checkHistory(j *orrerypb.JobState, def *Definition) {
 	history := runsKept(def)
-	a.must(j.SkipsKept <= min(history, skipsKept), "job %q keeps %d records of skips", j.Name, j.SkipsKept)
+	own := func(prefix string) []uint64 { // the limits are for these
+		return slices.DeleteFunc(allIDs(a.t, prefix), func(id uint64) bool { return j.Moved && loadExecution(a.t, id).GetScope() != j.Scope })
+	}
+	runs, skips := own(pastPrefix(j.Uid)), own(skipPrefix(j.Uid))
+	a.must(uint64(len(skips)) <= min(history, skipsKept), "job %q keeps %d records of skips", j.Name, len(skips))
 	for _, id := range allIDs(a.t, pastPrefix(j.Uid)) {
 		a.must(!j.SkipsApart || loadExecution(a.t, id).Outcome != uint32(orrery.OutcomeSkipped), "job %q: skip %d is stored among its runs", j.Name, id)
 	}
-	if oldest, ok := firstID(a.t, pastPrefix(j.Uid)); ok && oldest == j.LastFailure {
+	if len(runs) > 0 && runs[0] == j.LastFailure {
 		history++
 	}
-	a.must(j.Kept-j.SkipsKept <= history, "job %q keeps %d runs of %d", j.Name, j.Kept-j.SkipsKept, history)
+	a.must(uint64(len(runs)) <= history, "job %q keeps %d runs of %d", j.Name, len(runs), history)
 	a.must(j.SkipsKept <= j.SkipCount, "job %q keeps %d records of %d skips", j.Name, j.SkipsKept, j.SkipCount)
 	if j.LastFailure != 0 {
 		x := loadExecution(a.t, j.LastFailure)
@@ -453,7 +459,7 @@ func (a *checker) checkUses(j *orrerypb.JobState, def *Definition) {
 
 // checkBookings compares a job with its bookings.
 func (a *checker) checkBookings(j *orrerypb.JobState) {
-	var waiting, done uint64
+	var waiting, done, failed uint64
 	prefix := bookingKey(j.Uid, "")
 	a.t.scan(prefix, "", func(row, _ string) bool {
 		b := loadBooking(a.t, j.Uid, row[len(prefix):])
@@ -465,10 +471,15 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 		} else {
 			done++
 		}
+		if isFailure(b.Outcome) && a.s.meta.Version >= versionRetries {
+			a.want[failedKey(j.Uid, row[len(prefix):], b)] = ""
+			failed++
+		}
 		return true
 	})
 	first, _ := firstBooking(a.t, bookedSpace, j.Uid)
 	a.must(j.Bookings == waiting && j.BookingsDone == done && j.BookedNs == first, "job %q has %d waiting bookings from %d on, and %d done; it counts others", j.Name, waiting, first, done)
+	a.must(j.BookingsFailed == failed, "job %q has %d failed bookings, and counts %d", j.Name, failed, j.BookingsFailed)
 	m := storedMarks(j)
 	a.must(m == marksOf(a.t, j, a.s.definition(a.t, j.Uid, j.Version)), "job %q has the wrong positions for its bookings: %+v", j.Name, m)
 	for key, at := range map[string]int64{wakeKey(m.wake, j.Uid): m.wake, forgetKey(m.forget, j.Uid): m.forget, doneCountKey(m.done, j.Uid): m.done} {
@@ -545,6 +556,16 @@ func (a *checker) checkMeta() {
 	}
 	for _, uid := range slices.Sorted(maps.Keys(a.rows)) {
 		a.fail("job %d has chain decisions but no record", uid)
+	}
+}
+
+// checkLedgers compares the ledgers with the records.
+func (a *checker) checkLedgers() {
+	for _, l := range a.t.kv.ledgers {
+		same := maps.EqualFunc(l.accounts, newLedger(a.t, l.table).accounts, func(is, want *account) bool {
+			return is.rows == want.rows && is.size == want.size && slices.Equal(is.byAge.Keys(), want.byAge.Keys())
+		})
+		a.must(same, "the ledger of %s differs from its records", l.table.space)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 type jobIndex struct {
 	disabled      btree.Set[uint64]
 	failing       btree.Set[uint64]      // the last run failed or was lost
+	hasFailed     btree.Set[uint64]      // any run did
+	troubled      btree.Set[uint64]      // it has had a problem since its last success, or has bookings that failed
 	maybeUnplaced btree.Set[uint64]      // the latest due time may have found no member
 	strayPinged   btree.Set[uint64]      // a run elsewhere was reported while members ran the job
 	early         btree.Set[uint64]      // it has early runs, or had them a day ago
@@ -25,6 +27,8 @@ type jobIndex struct {
 func (f *jobIndex) update(j *orrerypb.JobState) {
 	setMembership(&f.disabled, j.Uid, j.Disabled && !j.Deleted)
 	setMembership(&f.failing, j.Uid, isFailure(j.LastOutcome) && !j.Deleted)
+	setMembership(&f.hasFailed, j.Uid, j.LastFailure != 0 && !j.Deleted)
+	setMembership(&f.troubled, j.Uid, (TroubleOf(j) != 0 || j.PausedAfter || j.BookingsFailed > 0) && !j.Deleted)
 	setMembership(&f.maybeUnplaced, j.Uid, (j.Open > 0 || j.LastSkipNs > max(j.LastSuccessNs, j.LastErrorNs)) && !j.Deleted)
 	setMembership(&f.strayPinged, j.Uid, j.StrayPingNs != 0 && !j.Deleted)
 	setMembership(&f.early, j.Uid, len(j.Early) > 0 && !j.Deleted)

@@ -9,6 +9,7 @@ import (
 // searchable is the searchable text of a job.
 type searchable struct {
 	owner, executor string
+	description     string // in lower case
 	text            string // name, display name, owner and command, in lower case
 	shown           string // likewise, without possible secrets; "" until it is needed
 }
@@ -24,6 +25,7 @@ func (j *lazyJob) searchable() *searchable {
 		all.searchable = map[uint64]*searchable{}
 	}
 	k := &searchable{owner: strings.Clone(j.text(jobOwner)), executor: strings.Clone(j.text(jobExecutor))}
+	k.description = strings.Clone(strings.ToLower(j.text(jobDescription)))
 	k.text = j.searchText(k, func(_, value string) string { return value })
 	all.searchable[j.uid] = k
 	return k

@@ -55,6 +55,7 @@ var Knobs = orrery.Knobs{
 	{Name: "forget-booking-key", Component: "Store", Breaks: "a booking with a known key runs again"},
 	{Name: "lose-booking", Component: "Store", Breaks: "a booking that cannot start at once is acknowledged but not stored"},
 	{Name: "book-early", Component: "Store", Breaks: "bookings start before their time"},
+	{Name: "edit-restarts-trigger", Component: "Store", Breaks: "an edit of a trigger leaves behind what it had not booked yet"},
 	{Name: "book-without-room", Component: "Store", Breaks: "bookings become executions although their job has no room"},
 	{Name: "ping-claims-nothing", Component: "Store", Breaks: "a run elsewhere does not count for the due time that waits for it"},
 	{Name: "count-repeated-pings", Component: "Store", Breaks: "a ping that its client repeats counts as another run"},
@@ -70,9 +71,16 @@ var Knobs = orrery.Knobs{
 	{Name: "restore-keeps-old-rows", Component: "snapshot", Breaks: "a restored state keeps records that are not in the snapshot"},
 }
 
+// rightsKnobs are like Knobs, for rules about roles. The simulator's clients have none, so the API's matrix of effects
+// must detect these.
+var rightsKnobs = orrery.Knobs{
+	{Name: "cancel-reaches-all", Component: "Store", Breaks: "cancelling a backfill cancels the runs of other scopes"},
+	{Name: "clear-reaches-all", Component: "Store", Breaks: "clearing a job's history deletes the executions of its former scope"},
+}
+
 // Mutate breaks a rule. It panics if the knob does not exist.
 func (s *State) Mutate(knob string) {
-	if !Knobs.Has(knob) {
+	if !Knobs.Has(knob) && !rightsKnobs.Has(knob) {
 		panic("store: no knob " + knob)
 	}
 	if s.knobs == nil {

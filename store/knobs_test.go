@@ -70,6 +70,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"first-end-closes-date": {"raise-version 7\n put a next=20s\n put b waits=a next=30s\n run a date=1\n work 1 ok\n at 30s\n fire a fires=20s date=1\n fire b fires=30s date=1", script},
 		"start-in-pause":        {"raise-version 7\n put a next=10s\n fire a fires=10s\n pause", script},
 		"keep-old-version":      {"raise-version 7\n put a\n run a\n put a retries=1", script},
+		"edit-restarts-trigger": {"raise-version 7\n put a files=/in/*\n at 1h\n put a files=/in/* settle=1m\n watches", script},
 		"pile-up":               {"raise-version 7\n resource db 1\n put a uses=db:1 next=1s\n resource db 0\n" + piling, script},
 
 		"results-of-first-attempt": {"raise-version 6\n put a retries=1\n put b needs=a params=n:0\n run a\n work 1 fail results=n:1\n assign 1 on=m1 n=2\n done 1 ok results=n:2\n chain 1 b\n values 2", script},

@@ -21,7 +21,8 @@ type kv struct {
 	busy bool   // a transaction is open; a nested one would deadlock
 	cuts []*cut // points in time that are being scanned
 
-	past pastHashes // values of sum
+	past    pastHashes // values of sum
+	ledgers []*ledger  // those that were asked for
 
 	retired bool // closes with its last cut
 }
@@ -76,7 +77,7 @@ func (k *kv) update(fn func(t *tx)) {
 	defer func() {
 		k.busy = false
 		if !whole { // BuntDB's own Update would commit here
-			k.sum = before
+			k.sum, k.ledgers = before, nil
 			k.size.rollback()
 			must(bunt.Rollback())
 		}
@@ -189,10 +190,12 @@ func (t *tx) put(key, value string) {
 	former, had := t.set(key, value)
 	if had {
 		t.kv.sum -= recordHash(key, former)
+		t.kv.enter(key, former, -1)
 	} else {
 		t.kv.size.add(key, 1)
 	}
 	t.kv.sum += recordHash(key, value)
+	t.kv.enter(key, value, 1)
 	t.kv.changed(key, former, had)
 }
 
@@ -213,6 +216,7 @@ func (t *tx) del(key string) {
 	}
 	t.kv.sum -= recordHash(key, former)
 	t.kv.size.add(key, -1)
+	t.kv.enter(key, former, -1)
 	t.kv.changed(key, former, true)
 }
 

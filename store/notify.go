@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -92,6 +93,9 @@ func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 	if c.raisedTo(versionGate) {
 		summary.Backfill, summary.Held, summary.HeldBy = x.Backfill, x.Held, x.HeldBy
 	}
+	if c.raisedTo(versionNoticeOrigin) {
+		c.addOrigin(summary, x)
+	}
 	if len(x.Slots) == 0 {
 		return summary
 	}
@@ -112,6 +116,23 @@ func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 	return summary
 }
 
+// addOrigin adds an execution's given values, of secret ones only the names, and the booking that
+// started it. That of a repair or a dependent is its root's.
+func (c *transaction) addOrigin(summary *orrerypb.ExecutionRecord, x *execution) {
+	first := x
+	if BookingKeyOf(x.ExecutionRecord) == "" && x.Root != 0 && x.Root != x.Id {
+		first = cmp.Or(c.execution(x.Root), x)
+	}
+	summary.Booking, summary.Source = BookingKeyOf(first.ExecutionRecord), first.Source
+	if x.Given == nil {
+		return
+	}
+	summary.Given = &orrerypb.Values{Plain: x.Given.Plain, Sealed: map[string][]byte{}}
+	for name := range x.Given.Sealed {
+		summary.Given.Sealed[name] = nil
+	}
+}
+
 // withoutOutput copies the end of an attempt.
 func withoutOutput(a *orrerypb.AttemptRecord) *orrerypb.AttemptRecord {
 	end := &orrerypb.AttemptRecord{N: a.N, Member: a.Member, AssignedNs: a.AssignedNs, EndedNs: a.EndedNs, Outcome: a.Outcome, Reason: a.Reason}
@@ -121,15 +142,14 @@ func withoutOutput(a *orrerypb.AttemptRecord) *orrerypb.AttemptRecord {
 	return end
 }
 
-// putNotice adds a row, and drops the oldest if there are too many.
+// putNotice adds a row, and drops an old one if there are too many.
 func (c *transaction) putNotice(n *orrerypb.Notification) {
 	c.meta.LastNotification++
 	c.meta.Notifications++
 	n.Id, n.AtNs = c.meta.LastNotification, c.at
 	c.t.put(noteKey(n.Id), encode(n))
 	if c.meta.Notifications > notificationsKept {
-		oldest, _ := firstID(c.t, noteSpace)
-		dropped := c.forgetNotification(oldest)
+		dropped := c.forgetNotification(lastNumber(c.s.nextToDrop(c.t, noticeTable, noteSpace)))
 		c.emit(&orrerypb.Event{
 			Kind: EventNotificationDropped, Job: dropped.Job, Uid: dropped.Uid, Execution: dropped.Execution, Notification: dropped.Id,
 		})
@@ -183,6 +203,7 @@ func (c *transaction) endOf(j *job, x *execution) orrery.Occasion {
 		c.addTrouble(j, 0)
 	case o.Ended == orrery.OutcomeSucceeded && !c.otherIsSlow(j, x) && !c.s.knobs["forget-trouble"]:
 		o.Recovers, j.Trouble, j.MissedNs, j.Late = TroubleOf(j.JobState), 0, 0, nil
+		unacknowledge(j, j.curedBySuccess)
 	}
 	return o
 }

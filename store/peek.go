@@ -36,11 +36,13 @@ var (
 	recordJob      = fieldOf((*orrerypb.JobRecord)(nil), "job")
 	recordCreated  = fieldOf((*orrerypb.JobRecord)(nil), "created_ns")
 	jobDisplayName = fieldOf((*orrerypb.Job)(nil), "display_name")
+	jobDescription = fieldOf((*orrerypb.Job)(nil), "description")
 	jobSchedule    = fieldOf((*orrerypb.Job)(nil), "schedule")
 	jobOwner       = fieldOf((*orrerypb.Job)(nil), "owner")
 	jobExecutor    = fieldOf((*orrerypb.Job)(nil), "executor")
 	jobOptions     = fieldOf((*orrerypb.Job)(nil), "executor_config")
 	jobMetadata    = fieldOf((*orrerypb.Job)(nil), "metadata")
+	jobNeeds       = fieldOf((*orrerypb.Job)(nil), "needs")
 	jobLabels      = fieldOf((*orrerypb.Job)(nil), "labels")
 
 	executionJob     = fieldOf((*orrerypb.ExecutionRecord)(nil), "job_name")

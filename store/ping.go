@@ -182,6 +182,9 @@ func (c *transaction) recordPing(x *execution, p *orrerypb.PingRequest) {
 		return
 	}
 	a.Result.FinishedNs, a.Result.ExitCode, a.Result.Succeeded = c.at, int64(p.GetExitCode()), p.GetExitCode() == 0
+	if c.raisedTo(versionSignedExit) {
+		a.Result.ExitCode = int64(int32(p.GetExitCode()))
+	}
 	if !a.Result.Succeeded {
 		a.Result.Reason = string(orrery.ReasonExit)
 	}

@@ -174,6 +174,8 @@ func repeats(c *orrerypb.Command) bool {
 		return first(c.GetFire().Items).GetBookings() > 0 // it starts the next ones
 	case *orrerypb.Command_Book:
 		return c.GetBook().Request.AtNs > c.AtNs // it replaces itself
+	case *orrerypb.Command_Repair:
+		return c.GetRepair().Booking != "" // its repair may have been skipped at once
 	case *orrerypb.Command_SetClusterConfig, *orrerypb.Command_Forget, *orrerypb.Command_PutSecret, *orrerypb.Command_Note, *orrerypb.Command_StartBackfill:
 		return true
 	}
@@ -323,11 +325,16 @@ func (m *machine) command(t *rapid.T) *orrerypb.Command {
 	if m.servers[1].Offers() >= versionBookings {
 		kinds = append(kinds, "book", "book", "book", "start", "start", "cancel booking", "define", "hold")
 	}
+	if m.servers[1].Offers() >= versionRetries {
+		kinds = append(kinds, "retry booking", "retry booking")
+	}
 	switch rapid.SampledFrom(kinds).Draw(t, "kind") {
+	case "retry booking":
+		return &orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: &orrerypb.Repair{Job: name, Booking: rapid.SampledFrom(names).Draw(t, "key")}}}
 	case "book":
 		return &orrerypb.Command{Body: &orrerypb.Command_Book{Book: &orrerypb.Book{Base: m.base(t, name), Paused: rapid.Bool().Draw(t, "paused"), Request: &orrerypb.BookRequest{
 			Name: name, Key: rapid.SampledFrom(names).Draw(t, "key"), AtNs: rapid.SampledFrom([]int64{0, m.ns(m.now - 10), m.ns(m.now + 3)}).Draw(t, "at"),
-			Source: rapid.SampledFrom([]string{"", "file"}).Draw(t, "source"), Member: "m1",
+			Source: rapid.SampledFrom([]string{"", "file"}).Draw(t, "source"), Member: "m1", Body: &orrerypb.Body{Content: []byte("{}")},
 		}}}}
 	case "start":
 		base := m.base(t, name)

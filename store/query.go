@@ -59,6 +59,8 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 		return q.backfills(body.ListBackfills, r)
 	case *orrerypb.Request_Forecast:
 		return q.forecasts(body.Forecast, r)
+	case *orrerypb.Request_Attention:
+		return q.attention(body.Attention, r)
 	case *orrerypb.Request_Count:
 		r.Count = q.count(body.Count)
 		return nil
@@ -74,6 +76,10 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 		q.secrets(body.ListSecrets, r)
 		return nil
 	case *orrerypb.Request_ListBookings:
+		if body.ListBookings.GetSearch() != "" {
+			q.searchBookings(body.ListBookings, keysSearched, r)
+			return nil
+		}
 		return q.bookings(body.ListBookings, r)
 	case *orrerypb.Request_ResourceUse:
 		return q.resourceUse(body.ResourceUse, r)
@@ -84,11 +90,17 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 	case *orrerypb.Request_ListTokens:
 		q.tokens(body.ListTokens, r)
 		return nil
+	case *orrerypb.Request_Trial:
+		r.Objections = q.trial(body.Trial, req.Author)
+		return nil
 	case *orrerypb.Request_Identify:
 		return q.identify(body.Identify.GetHash(), req.Author, r)
 	case *orrerypb.Request_Status:
 		if body.Status.GetDropped() {
 			r.Dropped = q.dropped()
+		}
+		if at := body.Status.GetFillsAtNs(); at != 0 {
+			r.Quotas, r.Full = q.quotas(at), q.fullTables()
 		}
 		r.Scoped = q.s.catalog.Scoped()
 		r.Paused, r.WritesPaused, r.Config = q.s.Paused(), q.s.WritesPaused(), wire.FromConfig(q.s.Config())

@@ -40,6 +40,7 @@ func BenchmarkPages(b *testing.B) {
 		{"that failed last", find(&orrerypb.ListJobsRequest{Status: "failed", Disabled: 2, Sort: "last_error", Descending: true})},
 		{"that found no member", find(&orrerypb.ListJobsRequest{Status: "unplaced", Disabled: 2})},
 		{"by next due time", find(&orrerypb.ListJobsRequest{Sort: "next"})},
+		{"what needs attention", &orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{NowNs: wire.Nanos(now)}}}},
 		{"counts", &orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: wire.Nanos(now)}}}},
 		{"a chain of 100", &orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: "chain-050", Limit: 500}}}},
 	} {

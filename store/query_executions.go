@@ -228,7 +228,11 @@ func (q query) recent(req *orrerypb.ListExecutionsRequest, r *orrerypb.Response)
 		}
 		old = 0
 		if !slices.ContainsFunc(keep, func(matches func(*lazyExecution) bool) bool { return !matches(x) }) {
-			r.Executions = append(r.Executions, x.decoded())
+			record := x.decoded()
+			if req.Values {
+				record.Values = listedValues(q.s.definition(q.t, record.Uid, record.JobVersion), record)
+			}
+			r.Executions = append(r.Executions, record)
 		}
 		return true
 	})

@@ -214,6 +214,13 @@ func (q query) fewJobs(req *orrerypb.ListJobsRequest) (uids []uint64, ok bool) {
 		return all.maybeUnplaced.Keys(), true
 	case req.Status == statusEarly:
 		return all.early.Keys(), true
+	case req.Status == statusAttention:
+		for _, name := range req.Attention {
+			if uid, ok := lookupName(q.t, name); ok {
+				uids = append(uids, uid)
+			}
+		}
+		return uids, true
 	case req.Disabled == onlyDisabled:
 		return all.disabled.Keys(), true
 	case req.Running, req.Status == statusRunning:
@@ -323,16 +330,18 @@ var jobStatuses = []namedValue[[]orrery.Outcome]{
 	{statusRunning, nil},
 	{"cancelled", []orrery.Outcome{orrery.OutcomeCancelled}}, // not in Dkron
 	{"untriggered", []orrery.Outcome{orrery.OutcomeNone}},
-	{statusUnplaced, nil}, // not in Dkron: see unplaced
-	{statusEarly, nil},    // not in Dkron: see early.go
+	{statusUnplaced, nil},  // not in Dkron: see unplaced
+	{statusEarly, nil},     // not in Dkron: see early.go
+	{statusAttention, nil}, // not in Dkron: the request names them
 }
 
 const (
-	statusFailed   = "failed"
-	statusUnplaced = "unplaced"
-	statusEarly    = "early"
-	statusPartly   = "partially_failed"
-	statusRunning  = "running"
+	statusFailed    = "failed"
+	statusUnplaced  = "unplaced"
+	statusEarly     = "early"
+	statusAttention = "attention"
+	statusPartly    = "partially_failed"
+	statusRunning   = "running"
 )
 
 const (
@@ -357,6 +366,9 @@ func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*lazyJob) bool, e
 		keep = append(keep, (*lazyJob).unplaced)
 	case statusEarly:
 		keep = append(keep, func(j *lazyJob) bool { return recentlyEarly(j.brief().State, j.q.s.meta.LastAtNs) })
+	case statusAttention:
+		names := slices.Sorted(slices.Values(req.Attention))
+		keep = append(keep, func(j *lazyJob) bool { _, named := slices.BinarySearch(names, j.name()); return named })
 	case statusRunning:
 		keep = append(keep, (*lazyJob).runsNow)
 	case statusPartly:
@@ -383,6 +395,9 @@ func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*lazyJob) bool, e
 	}
 	if search := strings.ToLower(req.Search); search != "" {
 		keep = append(keep, func(j *lazyJob) bool { return j.matches(search, req.Masked) })
+	}
+	if part := strings.ToLower(req.Description); part != "" {
+		keep = append(keep, func(j *lazyJob) bool { return strings.Contains(j.searchable().description, part) })
 	}
 	if len(req.Metadata) > 0 {
 		keep = append(keep, func(j *lazyJob) bool { return j.hasAll(jobMetadata, req.Metadata) })

@@ -452,7 +452,7 @@ func TestAnswerRefuses(t *testing.T) {
 		"an order of jobs": {list(&orrerypb.ListJobsRequest{Sort: "colour"}), orrery.Invalid,
 			`list: unknown sort "colour", want one of name, display_name, schedule, owner, success_count, error_count, last_success, last_error, last_run, failing_since, next`},
 		"a status": {list(&orrerypb.ListJobsRequest{Status: "walking"}), orrery.Invalid,
-			`list: unknown status "walking", want one of success, failed, partially_failed, running, cancelled, untriggered, unplaced, early`},
+			`list: unknown status "walking", want one of success, failed, partially_failed, running, cancelled, untriggered, unplaced, early, attention`},
 		"a kind of disabled": {list(&orrerypb.ListJobsRequest{Disabled: 3}), orrery.Invalid,
 			"list: disabled 3, want 0 for any, 1 for disabled or 2 for enabled jobs"},
 		"a page of jobs behind the list": {list(&orrerypb.ListJobsRequest{Start: 3}), orrery.Invalid,

@@ -194,6 +194,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  due/<next>/<uid>                 heads of the due times, or ends of their pauses: the scheduler's heap
 //	  booked/<uid>/<time><key>         bookings that wait
 //	  spent/<uid>/<time><key>          bookings that are done
+//	  failed/<uid>/<time><key>         those of them that have failed or were lost
 //	  wake/<time>/<uid>                jobs by when a booking can start
 //	  forget/<time>/<uid>              jobs by their oldest done booking
 //	  most/<count>/<uid>               jobs by their number of done bookings
@@ -238,6 +239,7 @@ const (
 	bookingSpace    = "book/"
 	bookedSpace     = "booked/"
 	doneSpace       = "spent/"
+	failedSpace     = "failed/"
 	wakeSpace       = "wake/"
 	forgetSpace     = "forget/"
 	doneCountSpace  = "most/"

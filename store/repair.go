@@ -1,8 +1,8 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -18,6 +18,12 @@ import (
 // unsuccessful descendants instead.
 func (c *transaction) repair(command *orrerypb.Repair, request string) *orrerypb.Answer {
 	x := c.execution(command.Execution)
+	if command.Booking != "" {
+		var refused *orrerypb.Answer
+		if x, refused = c.lastRun(command); refused != nil {
+			return refused
+		}
+	}
 	switch {
 	case x == nil:
 		return refuse(orrery.NotFound, "no execution %d; it never existed or is no longer kept", command.Execution)
@@ -37,6 +43,9 @@ func (c *transaction) repair(command *orrerypb.Repair, request string) *orrerypb
 		if broken = c.brokenAfter(x); command.Done {
 			return refuse(orrery.Conflict, "execution %d has succeeded", x.Id)
 		}
+		if command.Values != nil {
+			return refuse(orrery.Conflict, "execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
+		}
 		if len(broken) == 0 {
 			return refuse(orrery.Conflict, "execution %d has succeeded, and nothing after it is left to repair", x.Id)
 		}
@@ -46,8 +55,11 @@ func (c *transaction) repair(command *orrerypb.Repair, request string) *orrerypb
 		repairs = append(repairs, c.newRepair(old, request))
 	}
 	for i, repair := range repairs {
-		if command.Done {
-			c.markDone(repair, broken[i], command.Results)
+		if c.touch(broken[i]); command.Values != nil {
+			repair.Given = command.Values
+		}
+		if c.touch(repair); command.Done {
+			c.markDone(repair, broken[i], command)
 		} else {
 			c.admit(c.job(repair.Uid), repair, nil)
 		}
@@ -80,7 +92,7 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 	x.Root, x.Parent, x.Parents, x.Given, x.Inherited = old.Root, old.Parent, old.Parents, old.Given, old.Inherited
 	x.Members, x.ByMember, x.Carried = old.Members, old.ByMember, old.Carried
 	if c.raisedTo(versionRepairPrefers) {
-		x.Prefers = old.Prefers
+		x.Prefers, x.SeenBy = old.Prefers, old.SeenBy
 	}
 	pinned := len(old.Members) > 0 || runsOnSeveral(x.def, old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseBoot
 	if pinned && len(old.Slots) > 0 && !c.s.knobs["repair-reruns-all"] {
@@ -92,12 +104,14 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 		}
 		for member, results := range resultsByMember(old.ExecutionRecord) {
 			if !slices.Contains(x.Members, member) {
-				x.Carried[member] = &orrerypb.Values{Plain: results}
+				x.Carried[member] = results
 			}
 		}
 	}
-	old.RepairedBy = x.Id
-	c.save(old)
+	c.followRepair(old, x)
+	if old.RepairedBy = x.Id; !old.gone {
+		c.save(old)
+	}
 	tree := loadTree(c.t, x.Root)
 	if tree == nil || c.s.knobs["repair-forgets-tree"] && tree.Open == 0 {
 		tree = &orrerypb.TreeRecord{Root: x.Root}
@@ -108,12 +122,10 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 	return x
 }
 
-// markDone closes a repair as succeeded. Its results are those of the old execution, overridden by the given ones.
-func (c *transaction) markDone(x, old *execution, given map[string]string) {
-	results, _ := ResultsOf(old.ExecutionRecord)
-	x.Marked, x.Results, x.Members, x.Carried = true, map[string]string{}, nil, nil
-	maps.Copy(x.Results, results)
-	maps.Copy(x.Results, given)
+// markDone closes a repair as succeeded.
+func (c *transaction) markDone(x, old *execution, command *orrerypb.Repair) {
+	x.Marked, x.Members, x.Carried = true, nil, nil
+	x.Results, x.SealedResults = MarkedResults(old.ExecutionRecord, command)
 	c.emitCreated(x)
 	c.close(x, orrery.OutcomeSucceeded, orrery.ReasonNone)
 }
@@ -129,13 +141,13 @@ func (c *transaction) forgetBroken(x *execution) {
 	}
 }
 
-// FailurePause returns the name of the pause that a job's pause_after begins.
+// FailurePause returns the name of the pause that a job's pause_after has begun or, without one, its usual name.
 func FailurePause(job *orrerypb.JobState) string {
 	name := "failing-" + job.Name
 	if len(name) > 128 { // the longest name
 		name = fmt.Sprintf("failing-%d-%.16s", job.Uid, job.Name)
 	}
-	return name
+	return cmp.Or(job.FailurePause, name)
 }
 
 // countFailures pauses a job that has failed pause_after times in a row. Runs by hand do not count,
@@ -162,9 +174,13 @@ func beganBefore(x *execution, fence uint64) bool {
 
 // beginFailurePause pauses a job, unless that pause is in force or the cluster has too many.
 func (c *transaction) beginFailurePause(j *job, x *execution) {
+	usual := FailurePause(&orrerypb.JobState{Uid: j.Uid, Name: j.Name})
 	name := FailurePause(j.JobState)
+	if c.isForeignPause(j, name) {
+		name = orrery.FreePauseName(usual, func(name string) bool { return c.s.catalog.current(refOf(wire.KindPause, name)) != nil })
+	}
 	former := c.s.catalog.current(refOf(wire.KindPause, name))
-	if former != nil && former.Named.Pause.GetResumedNs() == 0 || former == nil && len(c.s.catalog.refs(wire.KindPause)) >= orrery.MaxPauses {
+	if former != nil && former.Named.Pause.GetResumedNs() == 0 || former == nil && !c.hasRoomForPause(j.Scope) {
 		return
 	}
 	author := c.author
@@ -173,6 +189,7 @@ func (c *transaction) beginFailurePause(j *job, x *execution) {
 		Name: name, Description: fmt.Sprintf("failures in a row: %d", j.Failures), Jobs: []string{j.Name}, Scope: j.Scope, From: wire.Time(c.at),
 	}), former)
 	c.author, j.Failures, j.PausedAfter, x.Pause = author, 0, true, name
+	j.FailurePause = ifElse(name == usual, "", name)
 	if c.raisedTo(versionGate) {
 		j.PausedAfterFence, j.justPaused = c.meta.LastFence, true
 	}
@@ -183,8 +200,15 @@ func (c *transaction) endFailurePause(j *job) {
 	if !j.PausedAfter {
 		return
 	}
-	j.PausedAfter, j.PausedAfterFence = false, 0
-	if pause := c.s.catalog.current(refOf(wire.KindPause, FailurePause(j.JobState))); pause != nil {
-		c.deleteNamed(pause, orrery.ReasonOver)
+	name := FailurePause(j.JobState)
+	j.PausedAfter, j.PausedAfterFence, j.FailurePause = false, 0, ""
+	if record := c.s.catalog.current(refOf(wire.KindPause, name)); record != nil && !c.isForeignPause(j, name) {
+		c.deleteNamed(record, orrery.ReasonOver)
 	}
+}
+
+// isForeignPause reports whether a pause exists and belongs to another scope than a job.
+func (c *transaction) isForeignPause(j *job, name string) bool {
+	record := c.s.catalog.current(refOf(wire.KindPause, name))
+	return record != nil && record.Named.Pause.GetScope() != j.Scope && c.raisedTo(versionReach) && c.s.catalog.Scoped()
 }

@@ -13,13 +13,47 @@ import (
 // The leader's Dispatcher decides who gets resources. The state indexes who holds and who wants them,
 // and refuses an assignment beyond the capacity of a cluster resource, even if a leader proposes it.
 // Both indices are derived from the executions, so nothing can leak.
+//
+// A scope's quota of runs is one more resource of the cluster, under the name [orrery.RunsResource].
 
 // Capacity returns the capacity of one of the cluster's resources. For any other name ok is false:
 // that is a resource of members.
 func (c *Catalog) Capacity(name string) (n int64, ok bool) {
+	if scope, isQuota := orrery.ScopeOfRuns(name); isQuota {
+		return c.Scope(scope).Quota(orrery.QuotaRuns)
+	}
 	record := c.current(refOf(wire.KindResource, name))
 	return record.GetNamed().GetCapacity(), record != nil
 }
+
+// Uses returns what a run of a job uses: what the job names, and its scope's quota of runs. The map must not be modified.
+func (c *Catalog) Uses(job *orrery.Job) map[string]int64 {
+	if !c.limitsRuns(job.Scope()) {
+		return job.Uses
+	}
+	return withQuota(job.Uses, job.Scope())
+}
+
+// usesOf is [Catalog.Uses] for an open execution. It needs no catalog, so that indices depend on single records.
+func usesOf(x *orrerypb.ExecutionRecord, def *Definition) map[string]int64 {
+	if !x.UnderQuota {
+		return def.Job.Uses
+	}
+	return withQuota(def.Job.Uses, x.Scope)
+}
+
+func withQuota(uses map[string]int64, scope string) map[string]int64 {
+	all := map[string]int64{orrery.RunsResource(scope): 1}
+	maps.Copy(all, uses)
+	return all
+}
+
+// UsesResources reports whether an execution of a version gets its members in a line; see [State.Lined].
+func UsesResources(x *orrerypb.ExecutionRecord, def *Definition) bool {
+	return x.GetUnderQuota() || def != nil && len(def.Job.Uses) > 0
+}
+
+func (x *execution) usesResources() bool { return UsesResources(x.ExecutionRecord, x.def) }
 
 // LastTurn returns a turn after those of all executions of a priority.
 func LastTurn(priority int) Turn { return TurnOf(rankOf(priority), 1<<idBits-1) }
@@ -33,7 +67,7 @@ func (s *State) Lined(after orrery.ExecutionID, limit int) []JobExecution {
 
 // appendUses adds the index keys of an execution that holds resources, or waits for them.
 func appendUses(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
-	for name, n := range def.Job.Uses {
+	for name, n := range usesOf(x, def) {
 		if isRunning(x) {
 			keys = append(keys, indexKey{holdsPrefix(name) + number(x.Id), number(uint64(n))})
 		} else if x.Ready {
@@ -54,7 +88,7 @@ func held(t *tx, name string) (n int64) {
 
 // fits reports whether an execution has the cluster's resources that it uses, or can get them.
 func (c *transaction) fits(x *execution) bool {
-	for name, n := range x.def.Job.Uses {
+	for name, n := range usesOf(x.ExecutionRecord, x.def) {
 		if capacity, ok := c.s.catalog.Capacity(name); ok && !isRunning(x.ExecutionRecord) && held(c.t, name)+n > capacity {
 			return c.s.knobs["ignore-capacity"]
 		}
@@ -62,10 +96,13 @@ func (c *transaction) fits(x *execution) bool {
 	return true
 }
 
-// checkUses rejects a job that needs more of a resource than the cluster has. A job that needed as
+// checkUses rejects a job that uses another scope's resource, or more of one than the cluster has. A job that needed as
 // much before can still be edited after the capacity was lowered. j is nil for a new job.
 func (c *transaction) checkUses(j *job, next *orrerypb.Job) *orrerypb.Answer {
 	for _, name := range slices.Sorted(maps.Keys(next.GetUses())) {
+		if refused := refusal(checkResourceScope(c.s.catalog.current(refOf(wire.KindResource, name)).GetNamed(), scopeOfJob(next))); refused != nil {
+			return refused
+		}
 		n := next.Uses[name]
 		if capacity, ok := c.s.catalog.Capacity(name); ok && n > capacity && (j == nil || n > j.def.Job.Uses[name]) {
 			return refuse(orrery.Invalid, "uses.%s: %d: the resource has a capacity of %d; use less, or raise that first", name, n, capacity)
@@ -74,12 +111,46 @@ func (c *transaction) checkUses(j *job, next *orrerypb.Job) *orrerypb.Answer {
 	return nil
 }
 
+// checkResourceScope returns an error with code Invalid if the jobs of a scope may not use a resource, which may be nil.
+func checkResourceScope(resource *orrerypb.Named, scope string) error {
+	if owner := resource.GetScope(); owner != "" && owner != scope {
+		return orrery.Invalidf("uses.%s: the resource belongs to another scope: expected one of the job's scope, or one without a scope", resource.Name)
+	}
+	return nil
+}
+
+// checkResourceUsers rejects giving a resource to a scope while other jobs use its name, which would let that scope stop them.
+func (c *transaction) checkResourceUsers(named *orrerypb.Named) *orrerypb.Answer {
+	others := slices.DeleteFunc(allIDs(c.t, userPrefix(refOf(named.Kind, named.Name))), func(uid uint64) bool { return c.scopeOf(uid) == named.Scope })
+	if len(others) > 0 {
+		return refuse(orrery.Conflict, "resource %q is used outside scope %s, by %s; choose another name, or remove it from their uses first",
+			named.Name, named.Scope, joinNames(slices.Compact(c.shownNames(others))))
+	}
+	return nil
+}
+
+// hidesResource reports whether a resource belongs to a scope that the reader may not see.
+func (q query) hidesResource(name string) bool {
+	scope, isQuota := orrery.ScopeOfRuns(name)
+	if !isQuota {
+		scope = q.s.catalog.current(refOf(wire.KindResource, name)).GetNamed().GetScope()
+	}
+	return scope != "" && !q.sees(scope)
+}
+
+// MaxResourcesAsked is how many resources one request may ask for, so that their holders and waiters fit a message.
+const MaxResourcesAsked = 100
+
 // resourceUse lists who holds and who waits for resources, of the cluster or of members.
 func (q query) resourceUse(req *orrerypb.ResourceUseRequest, r *orrerypb.Response) error {
-	if len(req.Names) > jobsShown {
-		return orrery.Invalidf("use of %d resources: at most %d can be asked for at once", len(req.Names), jobsShown)
+	if len(req.Names) > MaxResourcesAsked {
+		return orrery.Invalidf("use of %d resources: at most %d can be asked for at once", len(req.Names), MaxResourcesAsked)
 	}
 	for _, name := range req.Names {
+		if q.hidesResource(name) {
+			r.Resources = append(r.Resources, &orrerypb.ResourceUse{Name: name})
+			continue
+		}
 		use := &orrerypb.ResourceUse{Name: name, Used: held(q.t, name)}
 		use.Capacity, use.Cluster = q.s.catalog.Capacity(name)
 		q.t.scan(holdsPrefix(name), "", func(key, amount string) bool {

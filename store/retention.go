@@ -26,7 +26,7 @@ func (c *transaction) forget(command *orrerypb.Forget) *orrerypb.Answer {
 	}
 	c.flush() // update the history's size first
 	for ; ; records++ {
-		id, ok := surplusHistory(c.t, c.meta, command)
+		id, ok := c.s.surplusHistory(c.t, command)
 		if !ok {
 			break
 		}
@@ -38,7 +38,7 @@ func (c *transaction) forget(command *orrerypb.Forget) *orrerypb.Answer {
 	}
 	dropped := records
 	for ; ; records++ {
-		key, ok := surplusRequest(c.t, c.meta, command)
+		key, ok := c.s.surplusRequest(c.t, command)
 		if !ok {
 			break
 		}
@@ -97,26 +97,31 @@ func mayExpire(t *tx, j *orrerypb.JobState, expiry, now int64) bool {
 	return !needed
 }
 
-// surplusHistory returns the oldest closed execution if it is too old or the total history too
-// large.
-func surplusHistory(t *tx, meta *orrerypb.StateMeta, f *orrerypb.Forget) (id uint64, ok bool) {
-	t.scan(closedSpace, "", func(key, _ string) bool {
-		id = lastNumber(key)
-		ok = timeOf(closedSpace, key) < f.ClosedBeforeNs || f.HistoryMaxBytes > 0 && meta.HistoryBytes > f.HistoryMaxBytes
-		return false
-	})
-	return id, ok
+// surplusHistory returns a closed execution that is too old, or the next to drop if the total history is too large.
+func (s *State) surplusHistory(t *tx, f *orrerypb.Forget) (id uint64, ok bool) {
+	key, ok := s.surplus(t, historyTable, closedSpace, f.ClosedBeforeNs, f.HistoryMaxBytes > 0 && s.meta.HistoryBytes > f.HistoryMaxBytes)
+	if !ok {
+		return 0, false
+	}
+	return lastNumber(key), true
 }
 
-// surplusRequest returns the index key of the oldest request if it is too old or there are too
-// many.
-func surplusRequest(t *tx, meta *orrerypb.StateMeta, f *orrerypb.Forget) (asked string, ok bool) {
-	t.scan(requestAgeSpace, "", func(key, _ string) bool {
-		asked = key
-		ok = timeOf(requestAgeSpace, key) < f.RequestsBeforeNs || f.RequestsKept > 0 && meta.Requests > uint64(f.RequestsKept)
-		return false
-	})
-	return asked, ok
+// surplusRequest is like surplusHistory, and returns the index key of a request.
+func (s *State) surplusRequest(t *tx, f *orrerypb.Forget) (asked string, ok bool) {
+	return s.surplus(t, requestTable, requestAgeSpace, f.RequestsBeforeNs, f.RequestsKept > 0 && s.meta.Requests > uint64(f.RequestsKept))
+}
+
+// surplus returns the key, in a table's index by time, of a row from before a time, or else of the next to drop if
+// the table is too full.
+func (s *State) surplus(t *tx, of *table, index string, before int64, tooFull bool) (key string, ok bool) {
+	switch key = firstKey(t, index); {
+	case key == "":
+	case timeOf(index, key) < before:
+		return key, true
+	case tooFull:
+		return s.nextToDrop(t, of, index), true
+	}
+	return "", false
 }
 
 // forgetRequest drops an answer and moves RequestFloorNs past it: retries of older requests get the answer Unknown.
@@ -150,8 +155,8 @@ func (s *State) Retention(now time.Time) *orrerypb.Forget {
 	}
 	var history, requests, audit, bookings bool
 	s.kv.view(func(t *tx) {
-		_, history = surplusHistory(t, s.meta, f)
-		_, requests = surplusRequest(t, s.meta, f)
+		_, history = s.surplusHistory(t, f)
+		_, requests = s.surplusRequest(t, f)
 		_, audit = surplusAudit(t, f)
 		_, bookings = surplusBookings(t, f)
 		f.Expired = s.expired(t, now.UnixNano())

@@ -19,6 +19,7 @@ const (
 	WayToken         = "token"         // by a token of the cluster
 	WayLogin         = "login"         // by a person's login
 	WayProxy         = "proxy"         // by a proxy that vouches for a person
+	WayPipeline      = "pipeline"      // by the ID token of a CI system
 	WayKey           = "key"           // by the key of a job, which allows only to run or ping that
 )
 
@@ -28,7 +29,7 @@ var allRights = orrery.Rights{orrery.AllScopes: orrery.RoleAdmin}
 // grantsOf returns the roles that an author has at a time; 0 is any time. The error is Forbidden if the
 // author is no longer known.
 func (s *State) grantsOf(t *tx, author *orrerypb.Author, at int64) ([]*orrerypb.Grant, error) {
-	scope, role := orrery.AllScopes, author.GetRole()
+	role := author.GetRole()
 	switch author.GetWay() {
 	case "":
 		role = uint32(orrery.RoleAdmin)
@@ -37,18 +38,23 @@ func (s *State) grantsOf(t *tx, author *orrerypb.Author, at int64) ([]*orrerypb.
 			return nil, orrery.Errorf(orrery.Forbidden, "the cluster has scopes, so every request needs a token")
 		}
 	case WayProxy:
-		return s.catalog.grantsOf(author.Groups), nil
+		if author.Proxy != 0 && KnowsPeople(s.meta.Version) && loadToken(t, author.Proxy).GetExpiresNs() <= at {
+			return nil, orrery.Errorf(orrery.Forbidden, "the token of the proxy has expired or was revoked")
+		}
+		return s.grantsOfPerson(author.Who, author.Groups), nil
+	case WayPipeline:
+		return s.catalog.grantsOfPipelines(author.Pipelines)
 	case WayToken, WayLogin:
 		token := loadToken(t, author.Token)
 		switch {
 		case token == nil || token.ExpiresNs <= at:
 			return nil, orrery.Errorf(orrery.Forbidden, "the %s has expired or was revoked", author.Way)
 		case token.Scope == "":
-			return s.catalog.grantsOf(token.Groups), nil
+			return s.grantsOfPerson(token.Name, token.Groups), nil
 		}
-		scope, role = token.Scope, token.Role
+		return s.catalog.grantsOfToken(token), nil
 	}
-	return []*orrerypb.Grant{{Scope: scope, Role: role}}, nil
+	return []*orrerypb.Grant{{Scope: orrery.AllScopes, Role: role}}, nil
 }
 
 // rightsOf is grantsOf as rights.
@@ -73,6 +79,7 @@ func (c *transaction) authorize(command *orrerypb.Command) *orrerypb.Answer {
 	}
 	if c.author.Way != "" {
 		c.author = proto.CloneOf(c.author)
+		c.author.Person, c.author.Pipelines = c.personOfAuthor(), nil
 		c.author.Admin, c.author.Groups = c.rights.May(orrery.RoleAdmin, orrery.AllScopes), nil
 	}
 	return refusal(c.permit(command))
@@ -93,10 +100,14 @@ func (c *transaction) permit(command *orrerypb.Command) (err error) {
 		return err
 	case *orrerypb.Command_DeleteJob:
 		return c.checkRoleOnJob(orrery.RoleWrite, body.DeleteJob.Name)
+	case *orrerypb.Command_Detach:
+		return c.checkRoleOnJob(orrery.RoleWrite, body.Detach.Job)
 	case *orrerypb.Command_SetEnabled:
 		return c.checkRoleOnJob(orrery.RoleWrite, body.SetEnabled.Name)
 	case *orrerypb.Command_ClearHistory:
 		return c.checkRoleOnJob(orrery.RoleWrite, body.ClearHistory.Job)
+	case *orrerypb.Command_Acknowledge:
+		return c.checkRoleOnJob(orrery.RoleRun, body.Acknowledge.Job)
 	case *orrerypb.Command_RerunEarly:
 		return c.checkRoleOnJob(orrery.RoleRun, body.RerunEarly.Job)
 	case *orrerypb.Command_Trigger:
@@ -127,6 +138,9 @@ func (c *transaction) permit(command *orrerypb.Command) (err error) {
 		}
 		return nil
 	case *orrerypb.Command_Repair:
+		if body.Repair.Booking != "" {
+			return cmp.Or(c.checkRoleOnJob(orrery.RoleRun, body.Repair.Job), c.checkRoleOnLastRun(body.Repair))
+		}
 		if x := c.execution(body.Repair.Execution); x != nil { // it runs the current version, which may have moved
 			return cmp.Or(c.checkRole(orrery.RoleRun, x.Scope, noExecution(x.Id)), c.checkRole(orrery.RoleRun, c.scopeOf(x.Uid), nil))
 		}
@@ -169,8 +183,16 @@ func (c *transaction) checkRoleOnJob(role orrery.Role, name string) error {
 	return nil
 }
 
-// checkRoleOnBackfill checks the role run for the jobs that a backfill was started for. Their dependents run
-// too, and need no role.
+// checkRoleOnLastRun checks the role run in the scope in which a booking has run: its retry gets that run's values.
+func (c *transaction) checkRoleOnLastRun(command *orrerypb.Repair) error {
+	if x, _ := c.lastRun(command); x != nil {
+		return c.rights.Check(orrery.RoleRun, x.Scope)
+	}
+	return nil
+}
+
+// checkRoleOnBackfill checks the role run for the jobs that a backfill was started for. Their dependents need
+// none: see [transaction.cancelBackfill].
 func (c *transaction) checkRoleOnBackfill(b *orrerypb.BackfillRecord) (err error) {
 	if b == nil {
 		return nil
@@ -198,17 +220,31 @@ func errNameTaken(kind, name string) error {
 }
 
 // permitPut checks the author's role in a job's current scope and in its new scope. The author must also
-// be able to read the jobs that it depends on, since it gets their output.
+// be able to read the jobs that it begins to depend on, since it gets their output.
 func (c *transaction) permitPut(job *orrerypb.Job) (err error) {
 	if j := c.jobNamed(job.GetName()); j != nil {
 		err = c.checkRole(orrery.RoleWrite, j.Scope, errNameTaken("job", j.Name))
 	}
-	for _, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
+	for _, need := range c.addedNeeds(job) {
 		if parent := c.jobNamed(need.Job); parent != nil && !c.rights.May(orrery.RoleRead, parent.Scope) {
 			err = cmp.Or(err, error(orrery.Errorf(orrery.NotFound, "specified parent job not found: %q", need.Job)))
 		}
 	}
 	return cmp.Or(err, c.checkRole(orrery.RoleWrite, scopeOfJob(job), nil))
+}
+
+// addedNeeds returns the needs and waits of a job that its stored version lacks. In another scope, all are new.
+func (c *transaction) addedNeeds(job *orrerypb.Job) []*orrerypb.Need {
+	stored := c.stored(job.GetName())
+	if !c.raisedTo(versionKeptNeeds) || scopeOfJob(stored) != scopeOfJob(job) {
+		stored = nil
+	}
+	return slices.Concat(without(job.GetNeeds(), namesOfNeeds(stored.GetNeeds())...), without(job.GetWaitFor(), namesOfNeeds(stored.GetWaitFor())...))
+}
+
+// without returns a copy of needs without those of some jobs.
+func without(needs []*orrerypb.Need, jobs ...string) []*orrerypb.Need {
+	return slices.DeleteFunc(slices.Clone(needs), func(need *orrerypb.Need) bool { return slices.Contains(jobs, need.Job) })
 }
 
 func (c *transaction) permitNamed(command *orrerypb.WriteNamed) (err error) {
@@ -218,10 +254,10 @@ func (c *transaction) permitNamed(command *orrerypb.WriteNamed) (err error) {
 	case named.GetKind() == wire.KindScope && c.author.Way == WayAnonymous:
 		return orrery.Errorf(orrery.Forbidden, "once a scope is defined, every request needs a token: add an api-token with the role admin to the configuration, and use that")
 	case named.GetKind() == wire.KindScope:
-		if former == nil || command.Delete || !sameConfinement(former.Team, named.Team) {
+		if former == nil || command.Delete || !sameConfinement(former.Team, named.Team) || !maps.Equal(former.Team.GetQuotas(), named.Team.GetQuotas()) {
 			err = c.rights.Check(orrery.RoleAdmin, orrery.AllScopes)
 		}
-		return cmp.Or(err, c.checkRole(orrery.RoleAdmin, named.Name, nil))
+		return cmp.Or(err, c.checkRole(orrery.RoleAdmin, named.Name, nil), c.checkIssuers(named.Team, former.GetTeam()))
 	case former == nil:
 	case Shows(c.rights, former):
 		err = c.checkRole(orrery.RoleWrite, wire.ScopeOf(former), nil)
@@ -251,7 +287,7 @@ func (c *transaction) permitToken(command *orrerypb.WriteToken) error {
 		return orrery.Errorf(orrery.Forbidden, "only members create logins and note the use of tokens")
 	case way == WayAnonymous:
 		return orrery.Errorf(orrery.Forbidden, "tokens protect nothing while callers need none: add an api-token with the role admin to the configuration, and use that")
-	case way == WayToken:
+	case way == WayToken, way == WayPipeline:
 		return orrery.Errorf(orrery.Forbidden, "a token of the cluster cannot create others: log in, or use a token of the configuration")
 	default:
 		return c.checkRole(orrery.RoleAdmin, token.Scope, nil)

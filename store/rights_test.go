@@ -30,10 +30,12 @@ func (s *script) define(name string, writers ...string) string {
 }
 
 // admit creates a token or login that is valid for a day, and returns its holder.
-func (s *script) admit(token *orrerypb.TokenRecord) *orrerypb.Author {
+func (s *script) admit(token *orrerypb.TokenRecord) *orrerypb.Author { return s.admitBy(nil, token) }
+
+func (s *script) admitBy(author *orrerypb.Author, token *orrerypb.TokenRecord) *orrerypb.Author {
 	hash := sha256.Sum256(fmt.Append(nil, token.Name, s.index))
 	token.Hash, token.ExpiresNs = hash[:], ns(s.now+24*time.Hour)
-	s.send(nil, writeToken(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}}))
+	s.send(author, writeToken(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}}))
 	return &orrerypb.Author{Who: token.Name, Way: ifElse(token.Scope == "", WayLogin, WayToken), Token: s.state.Meta().LastToken}
 }
 

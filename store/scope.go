@@ -2,7 +2,6 @@ package store
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -13,43 +12,31 @@ import (
 )
 
 func (c *Catalog) parseScopes() {
+	var all []orrery.Scope
 	c.scopes, c.grants = map[string]*orrery.Scope{}, map[string][]orrery.Grant{}
 	for _, ref := range c.refs(wire.KindScope) {
 		scope := wire.ToScope(c.current(ref).Named)
-		c.scopes[scope.Name] = &scope
+		scope.ReservesUsers = c.current(ref).ReservesUsers
+		c.scopes[scope.Name], all = &scope, append(all, scope)
+		ambiguous := AmbiguousEntries(c.current(ref))
 		for _, grant := range scope.Grants() {
 			c.grants[grant.Group] = append(c.grants[grant.Group], grant)
+			if asGroup := orrery.GroupPrefix + grant.Group; slices.Contains(ambiguous, grant.Group) {
+				c.grants[asGroup] = append(c.grants[asGroup], grant)
+			}
 		}
 	}
+	c.programs, c.confining = programsOf(c.scopes), orrery.NewScopes(all)
 }
 
 // Scope returns the definition that confines the jobs of a scope, or nil if the scope is only a label, "" or
 // [orrery.AllScopes]. It is shared and must not be modified.
 func (c *Catalog) Scope(name string) *orrery.Scope {
-	if name == orrery.AllScopes {
-		return nil
-	}
-	return c.orEmpty().scopes[name]
+	return c.orEmpty().confining.Named(name)
 }
 
 // Scoped reports whether any scope is defined.
 func (c *Catalog) Scoped() bool { return len(c.orEmpty().scopes) > 0 }
-
-// grantsOf returns the highest role in each scope of a person who is in the given groups, by scope.
-func (c *Catalog) grantsOf(groups []string) (all []*orrerypb.Grant) {
-	best := map[string]orrery.Grant{}
-	for _, group := range append(slices.Clone(groups), orrery.Everyone) {
-		for _, grant := range c.orEmpty().grants[orrery.FoldGroup(group)] {
-			if grant.Role > best[grant.Scope].Role {
-				best[grant.Scope] = grant
-			}
-		}
-	}
-	for _, scope := range slices.Sorted(maps.Keys(best)) {
-		all = append(all, &orrerypb.Grant{Scope: scope, Role: uint32(best[scope].Role), Group: best[scope].Group})
-	}
-	return all
-}
 
 // mayUse reports whether the jobs of a scope may use a secret.
 func (c *Catalog) mayUse(scope string, secret *orrerypb.SecretRecord) bool {
@@ -98,7 +85,7 @@ func (c *transaction) jobsIn(scope string) []uint64 {
 	return uids
 }
 
-// checkContents rejects a version of a scope that its jobs would violate, and a calendar that moves to a
+// checkContents rejects a version of a scope that its jobs would violate, and a calendar or resource that moves to a
 // scope other than that of its users. former is nil for a new definition.
 func (c *transaction) checkContents(named, former *orrerypb.Named) *orrerypb.Answer {
 	switch {
@@ -116,6 +103,8 @@ func (c *transaction) checkContents(named, former *orrerypb.Named) *orrerypb.Ans
 		if first != nil {
 			return refuse(orrery.Conflict, "scope %q does not fit these jobs: %s; change them first (%v)", named.Name, joinNames(c.shownNames(broken)), first)
 		}
+	case named.Kind == wire.KindResource && named.Scope != "" && named.Scope != former.GetScope():
+		return c.checkResourceUsers(named)
 	case named.Kind == wire.KindCalendar && named.Scope != "" && named.Scope != former.GetScope():
 		ref := refOf(named.Kind, named.Name)
 		others := c.shownNames(slices.DeleteFunc(allIDs(c.t, userPrefix(ref)), func(uid uint64) bool { return c.scopeOf(uid) == named.Scope }))
@@ -195,7 +184,13 @@ func (s *State) keepAccess(as Raised) (revived []string) {
 			record := now.current(ref)
 			if record == nil {
 				record = proto.CloneOf(s.catalog.current(ref))
-				record.Named.Team.Roles = nil
+				record.Named.Team.Roles, record.Named.Team.Pipelines, record.Named.Team.ReadTokens = nil, nil, nil
+			}
+			if admitsPrograms(record.Named.Team) {
+				c.raiseVersion(&orrerypb.RaiseVersion{Version: versionPipelines}) // all servers offer it
+			}
+			if len(record.Named.Team.GetQuotas()) > 0 {
+				c.raiseVersion(&orrerypb.RaiseVersion{Version: versionQuotas}) // likewise
 			}
 			c.restoreNamed(record)
 		}

@@ -76,6 +76,9 @@ func (s *script) inspect(verb string, o options) string {
 	case "watches":
 		for _, w := range s.state.Watches() {
 			fmt.Fprintf(&b, "%s watches %s since %s\n", w.Watch.Job, w.Watch.Trigger.Options["file"], since(w.Watch.SinceNs))
+			for _, f := range w.Watch.Former {
+				fmt.Fprintf(&b, "  and of that, %s since %s\n", f.Trigger.Options["file"], since(f.SinceNs))
+			}
 		}
 	case "walk":
 		if page := s.state.Walk(int(o.number("limit", 10))); page != nil {

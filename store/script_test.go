@@ -312,6 +312,7 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 	case "book": // a job and a key
 		return &orrerypb.Command{Body: &orrerypb.Command_Book{Book: &orrerypb.Book{Base: s.base(o), Paused: o.flag("paused"), Request: &orrerypb.BookRequest{
 			Name: o.rest[0], Key: o.rest[1], AtNs: o.instant("at"), Source: o.text("source", ""), Member: o.text("on", ""), NeedsRoom: o.flag("needs-room"),
+			OnlyAsks: o.flag("only-asks"),
 		}}}}
 	case "start": // the due bookings of a job
 		return &orrerypb.Command{Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{
@@ -444,7 +445,11 @@ func jobOf(name string, o options) *orrerypb.Job {
 		j.Uses = map[string]int64{name: int64(parseUint(amount))}
 	}
 	for _, pattern := range splitList(o.text("files", "")) {
-		j.Triggers = append(j.Triggers, orrery.Trigger{Kind: orrery.TriggerFile, Options: map[string]string{"file": pattern}})
+		options := map[string]string{"file": pattern}
+		if o.has("settle") {
+			options["settle"] = o.text("settle", "")
+		}
+		j.Triggers = append(j.Triggers, orrery.Trigger{Kind: orrery.TriggerFile, Options: options})
 	}
 	if o.flag("elsewhere") {
 		j.Executor, j.ExecutorConfig = orrery.ExecutorElsewhere, map[string]string{"uuid": o.text("uuid", "")}

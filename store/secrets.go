@@ -26,6 +26,9 @@ func (c *transaction) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
 	}
 	secret := &orrerypb.SecretRecord{Name: command.Name, Sealed: command.Sealed, Admin: command.Admin, SetNs: c.at, Author: c.author}
 	if secret.Scope, _ = c.scopeOfSecret(command); former == nil || former.Scope != secret.Scope {
+		if refused := c.checkShare(secret.Scope, secretFill(c.t, secret.Scope), 1, "secrets", "delete one that no job refers to"); refused != nil {
+			return refused
+		}
 		losers := slices.DeleteFunc(allIDs(c.t, usesPrefix(secret.Name)), func(uid uint64) bool {
 			return !c.rights.May(orrery.RoleRead, c.scopeOf(uid)) || c.s.catalog.mayUse(c.scopeOf(uid), secret) // jobs that the author cannot see do not block the change
 		})
@@ -33,6 +36,10 @@ func (c *transaction) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
 			return refuse(orrery.Conflict, "secret %q: these jobs refer to it, but could not use it: %s; give it their scope, or list it in the secrets of that scope", secret.Name, joinNames(c.shownNames(losers)))
 		}
 	}
+	if lost := c.notifiedWith(former); len(lost) > len(c.notifiedWith(secret)) {
+		return refuse(orrery.Conflict, "secret %q: the notify of scope %s refers to it, but could not use it; change that first", secret.Name, joinNames(lost))
+	}
+	c.noteMove(former.GetScope(), secret.Scope)
 	c.t.put(secretKey(command.Name), encode(secret))
 	c.emit(&orrerypb.Event{Kind: EventSecretSet, Scope: secret.Scope})
 	c.renewWatches()
@@ -66,11 +73,35 @@ func (c *transaction) removeSecret(command *orrerypb.RemoveSecret) *orrerypb.Ans
 		return refuseSecret(command.Name)
 	case len(users) > 0 && !command.Force:
 		return refuse(orrery.Conflict, "secret %q: jobs refer to it, and would fail without: %s", command.Name, joinNames(c.shownNames(users)))
+	case len(c.notifiedWith(former)) > 0 && !command.Force:
+		return refuse(orrery.Conflict, "secret %q: the notify of scope %s refers to it, and its messages would stop", command.Name, joinNames(c.notifiedWith(former)))
 	}
 	c.t.del(secretKey(command.Name))
 	c.emit(&orrerypb.Event{Kind: EventSecretRemoved, Scope: former.Scope})
 	c.renewWatches()
 	return &orrerypb.Answer{Changed: true}
+}
+
+// notifiedWith is [Catalog.notifiedWith] for the rules of Apply.
+func (c *transaction) notifiedWith(secret *orrerypb.SecretRecord) []string {
+	if !c.raisedTo(versionNotifySecrets) {
+		return nil
+	}
+	return c.s.catalog.notifiedWith(secret)
+}
+
+// notifiedWith returns the scopes whose notify refers to a secret and may use it, by name; none for nil.
+func (c *Catalog) notifiedWith(secret *orrerypb.SecretRecord) (scopes []string) {
+	if secret == nil || secret.Admin {
+		return nil
+	}
+	for name, scope := range c.orEmpty().scopes {
+		if slices.Contains(scope.NotifySecrets(), secret.Name) && c.mayUse(name, secret) {
+			scopes = append(scopes, name)
+		}
+	}
+	slices.Sort(scopes)
+	return scopes
 }
 
 // namesListed is how many names an error lists.
@@ -152,6 +183,7 @@ func (q query) secrets(req *orrerypb.ListSecretsRequest, r *orrerypb.Response) {
 			view.Sealed = s.Sealed
 		}
 		users := slices.DeleteFunc(allIDs(q.t, usesPrefix(s.Name)), q.hidesJob)
+		view.Notifies = slices.DeleteFunc(q.s.catalog.notifiedWith(s), func(scope string) bool { return !q.sees(scope) })
 		view.Uses = uint64(len(users))
 		for _, uid := range users[:min(len(users), jobsShown)] {
 			view.Jobs = append(view.Jobs, loadJob(q.t, uid).Name)

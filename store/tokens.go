@@ -78,7 +78,14 @@ func (c *transaction) writeToken(command *orrerypb.WriteToken) *orrerypb.Answer 
 			return refuse(orrery.NotFound, "no token %d", change.Revoke)
 		}
 		return c.revoke(token)
+	case *orrerypb.WriteToken_EndLogins:
+		if change.EndLogins && c.raisedTo(versionPeople) {
+			return c.endLogins()
+		}
 	case *orrerypb.WriteToken_RevokeBy:
+		if c.raisedTo(versionPeople) {
+			return c.revokePerson(change.RevokeBy)
+		}
 		who := orrery.FoldGroup(change.RevokeBy)
 		tokens := findTokens(c.t, func(record string) bool {
 			return orrery.FoldGroup(peekBytes(peekBytes(record, tokenAuthor), authorWho)) == who ||
@@ -106,6 +113,9 @@ func (c *transaction) createToken(request *orrerypb.TokenRecord) *orrerypb.Answe
 		return expires <= c.at && (isLogin || expires+int64(expiredKept) <= c.at)
 	}))
 	same := findTokens(c.t, func(record string) bool {
+		if request.Scope == "" {
+			return c.isOwnLogin(record, request.Name)
+		}
 		return peekBytes(record, tokenName) == request.Name && peekBytes(record, tokenScope) == request.Scope
 	})
 	if request.Scope == "" {
@@ -113,10 +123,13 @@ func (c *transaction) createToken(request *orrerypb.TokenRecord) *orrerypb.Answe
 	} else if len(same) > 0 && same[0].ExpiresNs > c.at {
 		return refuse(orrery.Conflict, "scope %s already has a token %q: choose another name, or revoke that one first", request.Scope, request.Name)
 	}
-	if c.t.kv.count(tokenSpace)-len(same) >= orrery.MaxTokens {
-		return refuse(orrery.Conflict, "the cluster has %d tokens and logins, which is the most it keeps; revoke one first", orrery.MaxTokens)
+	if refused := c.checkQuota(request.Scope, orrery.QuotaTokens, 1); refused != nil {
+		return refused
 	}
-	dropTokens(c.t, same)
+	if refused := c.makeRoomForToken(request.Scope, same); refused != nil {
+		return refused
+	}
+	c.followLogin(request)
 	c.meta.LastToken++
 	token := proto.CloneOf(request)
 	token.Id, token.CreatedNs, token.UsedNs, token.Author = c.meta.LastToken, c.at, 0, c.author

@@ -17,8 +17,12 @@ type transaction struct {
 	author  *orrerypb.Author // of the command; nil for internal ones
 	rights  orrery.Rights    // of that author
 	scope   string           // of what the command changes, for its audit row
+	touched []*execution     // one for each job and scope in which it has acted; see [transaction.touch]
 	revised bool             // named definitions have changed since the command was computed
+	trial   bool             // it only checks, and cannot write; see trial.go
 	events  []*orrerypb.Event
+
+	leftScope string // that the command takes a job or definition from; see [transaction.noteMove]
 
 	jobs            map[uint64]*job
 	executions      map[uint64]*execution
@@ -239,6 +243,9 @@ func (c *transaction) undo() {
 
 // flush writes the saved records.
 func (c *transaction) flush() {
+	if c.trial {
+		return
+	}
 	for _, x := range c.dirtyExecutions {
 		x.dirty = false
 		if x.gone {

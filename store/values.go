@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -41,19 +42,30 @@ func ValuesOf(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, erro
 
 // shownValues returns the values of an execution for clients. If they cannot be computed, because
 // they do not fit or the job's version is gone, it returns the given ones.
-func shownValues(def *Definition, x *orrerypb.ExecutionRecord) (shown []*orrerypb.Value) {
+func shownValues(def *Definition, x *orrerypb.ExecutionRecord) []*orrerypb.Value {
 	var values orrery.Values
 	if def != nil {
 		values, _ = ValuesOf(&def.Job, x)
 	}
-	if given := x.Given; values == nil {
-		for _, name := range slices.Sorted(maps.Keys(given.GetPlain())) {
-			values = append(values, orrery.Value{Name: name, Text: given.Plain[name], Source: orrery.SourceGiven})
-		}
-		for _, name := range slices.Sorted(maps.Keys(given.GetSealed())) {
-			values = append(values, orrery.Value{Name: name, Secret: true, Source: orrery.SourceGiven})
-		}
+	if values == nil {
+		values = wire.ToGiven(x.Given).List()
 	}
+	return ShowValues(values)
+}
+
+// listedValues is shownValues in the author's order: a row may have room only for the first.
+func listedValues(def *Definition, x *orrerypb.ExecutionRecord) []*orrerypb.Value {
+	values := shownValues(def, x)
+	if def != nil {
+		slices.SortStableFunc(values, func(a, b *orrerypb.Value) int {
+			return cmp.Compare(def.Job.Params[a.Name].Position, def.Job.Params[b.Name].Position)
+		})
+	}
+	return values
+}
+
+// ShowValues returns values for clients: secret ones have no text.
+func ShowValues(values orrery.Values) (shown []*orrerypb.Value) {
 	for _, v := range values {
 		if v.Secret {
 			v.Text = ""
@@ -63,14 +75,14 @@ func shownValues(def *Definition, x *orrerypb.ExecutionRecord) (shown []*orreryp
 	return shown
 }
 
-// rootValues returns the parameters that a root hands down its tree: its given values and its
-// defaults. It is nil if there are none.
-func rootValues(x *execution) *orrerypb.Values {
-	if x.Inherited != nil || len(x.Parents) > 0 || x.def == nil || len(x.def.Job.Params) == 0 {
+// RootValues returns the parameters that an execution of a job hands down its tree: those of its root or, if it is
+// one, its given values and its defaults. It is nil if there are none.
+func RootValues(job *orrery.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
+	if x.Inherited != nil || len(x.Parents) > 0 || len(job.Params) == 0 {
 		return x.Inherited
 	}
 	values := &orrerypb.Values{Plain: map[string]string{}, Sealed: x.Given.GetSealed()}
-	for name, param := range x.def.Job.Params {
+	for name, param := range job.Params {
 		if param.Default != nil && values.Sealed[name] == nil {
 			values.Plain[name] = *param.Default
 		}
@@ -82,10 +94,16 @@ func rootValues(x *execution) *orrerypb.Values {
 	return values
 }
 
-// inherit returns what a job gets of a root's values. Secret values do not enter another defined scope,
-// whose writers could have their job print them.
+func rootValues(x *execution) *orrerypb.Values {
+	if x.def == nil {
+		return x.Inherited
+	}
+	return RootValues(&x.def.Job, x.ExecutionRecord)
+}
+
+// inherit returns what a job gets of a root's values.
 func (c *transaction) inherit(j *job, values *orrerypb.Values) *orrerypb.Values {
-	if len(values.GetSealed()) > 0 && values.Scope != j.Scope && c.s.catalog.Scope(j.Scope) != nil {
+	if len(values.GetSealed()) > 0 && !c.getsSecretsOf(j, values.Scope) {
 		return &orrerypb.Values{Plain: values.Plain}
 	}
 	return values
@@ -99,7 +117,11 @@ func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut 
 	case x.Marked:
 		return x.Results, nil
 	case x.ByMember:
-		return orrery.MergeResults(resultsByMember(x))
+		plain := map[string]map[string]string{}
+		for member, own := range resultsByMember(x) {
+			plain[member] = own.Plain
+		}
+		return orrery.MergeResults(plain)
 	case len(x.Slots) == 0:
 		return nil, nil
 	}
@@ -108,14 +130,12 @@ func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut 
 
 // resultsByMember returns the results of each member that has some, including those that a repair
 // carries over.
-func resultsByMember(x *orrerypb.ExecutionRecord) map[string]map[string]string {
-	all := map[string]map[string]string{}
-	for member, values := range x.Carried {
-		all[member] = values.Plain
-	}
+func resultsByMember(x *orrerypb.ExecutionRecord) map[string]*orrerypb.Values {
+	all := map[string]*orrerypb.Values{}
+	maps.Copy(all, x.Carried)
 	for _, slot := range x.Slots {
 		if results := lastAttempt(slot).GetResult().GetResults(); len(results) > 0 {
-			all[slot.Member] = results
+			all[slot.Member] = &orrerypb.Values{Plain: results, Sealed: slot.Handed.GetSealed()}
 		}
 	}
 	return all

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -101,7 +102,25 @@ const (
 	versionLegacy        = 7 // records say whether their job is legacy
 	versionFiredOnce     = 7 // a due time that has fired stays decided when the time steps back
 	versionOrphans       = 7 // attempts stay open when another machine takes their member's name
+	versionArguments     = 7 // containers have args and an entrypoint
+	versionNoticeOrigin  = 7 // notifications contain the values, key and file of their run
+	versionSignedExit    = 7 // the exit code of a ping has a sign
+	versionRetries       = 7 // bookings keep what a retry needs, and follow it; a retry can have other values
+	versionHandOver      = 7 // the jobs after an execution get 4 KiB of its output, its stdout, and its secret results sealed
+	versionSources       = 7 // an edited trigger keeps its start; a file's run stays with those that have seen it; only_asks
+	versionStarter       = 7 // runs by hand and those of backfills record who started them
+	versionPeople        = 7 // a person is iss and sub; an address is no group; a proxy's token is checked; see people.go
+	versionAcknowledge   = 7 // the problems of a job can be acknowledged
+	versionNotifySecrets = 7 // the notify of a scope keeps a secret from being removed
+	versionAuditMoves    = 7 // bookings by hand have a row in the audit log, and so has the scope that something leaves
 	versionTook          = 7 // executions record their run time
+	versionShares        = 7 // no scope uses up a shared table; logins have their own room
+	versionDetach        = 7 // the team of a job can end the dependencies of other scopes on it
+	versionPipelines     = 7 // scopes give roles to pipelines, and to the tokens of other scopes
+	versionKeptNeeds     = 7 // a job keeps its dependencies on jobs that its author may not read
+	versionReach         = 7 // commands leave alone what belongs to scopes in which their author lacks the role
+	versionQuotas        = 7 // scopes have quotas; resources can belong to a scope
+	versionReservedUsers = 7 // the scopes of a new cluster keep other jobs off their users
 	versionGate          = 7 // pauses hold starts; waiting executions follow edits; a date is open while runs are due for it
 )
 
@@ -145,6 +164,10 @@ func textNeeds(j *orrerypb.Job) uint32 {
 		return firstVersion
 	}
 	switch schedule := strings.ToUpper(j.Schedule); {
+	case orrery.Job{Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Legacy: j.Legacy}.HasArguments():
+		return versionArguments
+	case wire.ToWebhook(j.GetNotify().GetBefore()).NamesOrigin(), wire.ToWebhook(j.GetNotify().GetAfter()).NamesOrigin():
+		return versionNoticeOrigin
 	case j.Executor == orrery.ExecutorElsewhere:
 		return versionPings
 	case strings.Contains(schedule, "W#"), strings.Contains(schedule, "LW-"):
@@ -166,6 +189,9 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 		}
 		return versionSecrets
 	case *orrerypb.Command_WriteToken:
+		if body.WriteToken.GetEndLogins() {
+			return versionPeople
+		}
 		return versionScopes
 	case *orrerypb.Command_Note:
 		return versionAudit
@@ -177,11 +203,25 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 		return versionLists
 	case *orrerypb.Command_Book, *orrerypb.Command_CancelBooking:
 		return versionBookings
+	case *orrerypb.Command_Detach:
+		return versionDetach
 	case *orrerypb.Command_WriteNamed:
+		if admitsPrograms(body.WriteNamed.GetNamed().GetTeam()) {
+			return versionPipelines
+		}
+		if named := body.WriteNamed.GetNamed(); len(named.GetTeam().GetQuotas()) > 0 || named.GetKind() == wire.KindResource && named.GetScope() != "" {
+			return versionQuotas
+		}
 		return versionNamed
 	case *orrerypb.Command_StartBackfill, *orrerypb.Command_CancelBackfill, *orrerypb.Command_CheckFinish:
 		return versionDates
 	case *orrerypb.Command_Repair:
+		if body.Repair.GetBooking() != "" || body.Repair.GetValues() != nil {
+			return versionRetries
+		}
+		if len(body.Repair.GetSealed()) > 0 {
+			return versionHandOver
+		}
 		return versionValues
 	case *orrerypb.Command_Ping:
 		return versionPings
@@ -189,6 +229,8 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 		return versionOrphans
 	case *orrerypb.Command_Holds, *orrerypb.Command_Release:
 		return versionGate
+	case *orrerypb.Command_Acknowledge:
+		return versionAcknowledge
 	case *orrerypb.Command_RerunEarly:
 		return versionFiredOnce
 	case *orrerypb.Command_SetClock:
@@ -262,6 +304,15 @@ func KnowsOrphans(version uint32) bool { return version >= versionOrphans }
 // KnowsHolds reports whether a state of that version holds and releases executions, and knows the dates of backfills.
 func KnowsHolds(version uint32) bool { return version >= versionGate }
 
+// KnowsRetries reports whether a state of that version lists and retries failed bookings.
+func KnowsRetries(version uint32) bool { return version >= versionRetries }
+
+// KnowsSearches reports whether all servers of a state of that version search descriptions and the keys of bookings.
+func KnowsSearches(version uint32) bool { return version >= versionRetries }
+
+// KnowsSealedResults reports whether a state of that version hands on sealed results.
+func KnowsSealedResults(version uint32) bool { return version >= versionHandOver }
+
 // knowsPings reports whether the executor "elsewhere" has its meaning.
 func (s *State) knowsPings() bool { return s.rulesOfVersion6() }
 
@@ -270,6 +321,9 @@ func KnowsCompat(version uint32) bool { return version >= versionCompat }
 
 // KnowsScopes reports whether a state of that version can have scopes and tokens.
 func KnowsScopes(version uint32) bool { return version >= versionScopes }
+
+// KnowsPipelines reports whether the scopes of a state of that version can have pipelines and read_tokens.
+func KnowsPipelines(version uint32) bool { return version >= versionPipelines }
 
 // CheckRaised rejects a command that needs a later version than the state has. The code is
 // Conflict, not Unavailable: retrying only helps once the last server runs the newer release,
@@ -358,6 +412,7 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	c.emit(&orrerypb.Event{Kind: EventVersionRaised, Version: uint64(command.Version)})
 	c.s.versions.clear() // what a definition means depends on the version; see State.define
 	c.migrateLegacy(former)
+	c.migrateUsers(former)
 	if former < versionPauseWrites && c.raisedTo(versionPauseWrites) {
 		c.migratePause()
 	}
@@ -370,6 +425,12 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	if former < versionReplay && c.raisedTo(versionReplay) {
 		c.migrateElsewhere()
 		c.storeDropped(command.Dropped)
+	}
+	if former < versionRetries && c.raisedTo(versionRetries) {
+		c.migrateFailedBookings()
+	}
+	if former < versionSources && c.raisedTo(versionSources) {
+		c.renewWatches()
 	}
 	if former < versionEnds && c.keepsExpired() {
 		c.migrateExpiries()

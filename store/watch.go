@@ -1,6 +1,7 @@
 package store
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -24,30 +25,82 @@ func watchKeys(uid uint64, job *orrerypb.Job) (keys []string) {
 	return keys
 }
 
-// checkWatches rejects writes that would exceed MaxWatches.
+// checkWatches rejects writes that would exceed MaxWatches, or a scope's share of them.
 func (c *transaction) checkWatches(puts ...*orrerypb.PutJob) *orrerypb.Answer {
-	n := c.t.kv.count(watchSpace)
+	n, added := c.t.kv.count(watchSpace), map[string]int64{}
+	count := func(job *orrerypb.Job, sign int) {
+		if watches := sign * len(watchKeys(0, job)); watches != 0 {
+			n, added[scopeOfJob(job)] = n+watches, added[scopeOfJob(job)]+int64(watches)
+		}
+	}
 	for _, put := range puts {
-		n += len(watchKeys(0, put.Job)) - len(watchKeys(0, c.stored(put.Job.GetName())))
+		count(put.Job, 1)
+		count(c.stored(put.Job.GetName()), -1)
 	}
 	if n > MaxWatches {
 		return refuse(orrery.Conflict, "triggers: the cluster would watch %d folders and topics, and at most %d are accepted", n, MaxWatches)
 	}
+	if len(added) == 0 || !c.s.hasTeams() {
+		return nil
+	}
+	c.flush() // updates the index
+	has := c.s.watchesByScope(c.t)
+	for _, scope := range slices.Sorted(maps.Keys(added)) {
+		f := fill{has[scope], int64(n) - added[scope], MaxWatches}
+		if refused := c.checkShare(scope, f, added[scope], "triggers on folders and topics", "remove one first"); refused != nil {
+			return refused
+		}
+	}
 	return nil
 }
 
-// triggersSince returns since when a new version has had each of its triggers. former may be nil.
-func (c *transaction) triggersSince(def, former *Definition) (since []int64) {
-	for _, trigger := range def.Job.Triggers {
-		at := c.at
-		if former != nil {
-			if i := slices.IndexFunc(former.Job.Triggers, trigger.Equal); i >= 0 {
-				at = former.Record.TriggersSinceNs[i]
+// maxFormerTriggers is how many replaced patterns or subjects a trigger remembers. The latest stay.
+const maxFormerTriggers = 16
+
+// triggersSince returns since when a new version has had each of its triggers, and what these have replaced. former may be nil.
+func (c *transaction) triggersSince(def, former *Definition) (since []int64, replaced []*orrerypb.FormerTrigger) {
+	if former == nil {
+		return slices.Repeat([]int64{c.at}, len(def.Job.Triggers)), nil
+	}
+	edit := orrery.EditTriggers(former.Job.Triggers, def.Job.Triggers)
+	for i, trigger := range def.Job.Triggers {
+		at, past := c.at, []*orrerypb.FormerTrigger(nil)
+		if k := edit.Continues[i]; !c.raisedTo(versionSources) || c.s.knobs["edit-restarts-trigger"] {
+			if k = slices.IndexFunc(former.Job.Triggers, trigger.Equal); k >= 0 {
+				at = former.Record.TriggersSinceNs[k]
 			}
+		} else if k < 0 {
+			past = replacedBy(trigger, former, edit.Ended)
+		} else if at = former.Record.TriggersSinceNs[k]; c.at-at < int64(orrery.BookingKept) { // nothing older starts a run
+			past = formerTriggers(former.Record, k)
+		}
+		for _, f := range past[max(len(past)-maxFormerTriggers, 0):] {
+			replaced = append(replaced, &orrerypb.FormerTrigger{Trigger: f.Trigger, SinceNs: f.SinceNs, Successor: uint32(i)})
 		}
 		since = append(since, at)
 	}
-	return since
+	return since, replaced
+}
+
+// replacedBy returns the ended triggers of a former version that a new trigger may take over from, and those that they had replaced.
+func replacedBy(trigger orrery.Trigger, former *Definition, ended []int) (all []*orrerypb.FormerTrigger) {
+	for _, k := range ended {
+		if old := former.Job.Triggers[k]; trigger.MayOverlap(old) {
+			all = append(all, formerTriggers(former.Record, k)...)
+			all = append(all, &orrerypb.FormerTrigger{Trigger: wire.FromTrigger(old.Source()), SinceNs: former.Record.TriggersSinceNs[k]})
+		}
+	}
+	return all
+}
+
+// formerTriggers returns what the trigger at a position has replaced.
+func formerTriggers(record *orrerypb.JobRecord, position int) (all []*orrerypb.FormerTrigger) {
+	for _, f := range record.FormerTriggers {
+		if int(f.Successor) == position {
+			all = append(all, f)
+		}
+	}
+	return all
 }
 
 // setWatches updates the index from a job's former version, which may be nil, to the current one.
@@ -94,9 +147,12 @@ func (s *State) Watches() (all []Watched) {
 			for _, name := range def.Job.Triggers[i].SecretNames() {
 				written += instant(loadSecret(t, name).GetSetNs())
 			}
+			givesBack := def.Job.Triggers[i].Kind == orrery.ExecutorRabbitMQ && s.meta.Version >= versionSources
+			written += ifElse(givesBack, "gives back", "")
 			all = append(all, Watched{def, &orrerypb.WatchedTrigger{
 				Job: j.Name, Uid: j.Uid, Trigger: def.Record.Job.Triggers[i], Params: def.Record.Job.Params,
-				SinceNs: def.Record.TriggersSinceNs[i], EachMember: def.Job.Placement(s.Config()).Targets == orrery.TargetsAll,
+				SinceNs: def.Record.TriggersSinceNs[i], Former: formerTriggers(def.Record, int(i)), GivesBack: givesBack,
+				EachMember: def.Job.Placement(s.Config()).Targets == orrery.TargetsAll,
 			}, recordHash(key, written)})
 			return true
 		})

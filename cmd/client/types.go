@@ -62,7 +62,7 @@ type Job struct {
 	Join           string                       `json:"join,omitzero"`            // run after all of the needed jobs or after any of them (all, any)
 	WaitFor        []Need                       `json:"wait_for,omitzero"`        // jobs that must have ended for the same date before a due run starts
 	FinishBy       string                       `json:"finish_by,omitzero"`       // time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that
-	Params         map[string]Param             `json:"params,omitzero"`          // parameters of a run, by name
+	Params         map[string]Param             `json:"params,omitzero"`          // parameters of a run, by name; forms keep their order
 	Triggers       []Trigger                    `json:"triggers,omitzero"`        // calls, files and messages that start the job
 	Uses           map[string]Amount            `json:"uses,omitzero"`            // amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'
 	PauseAfter     int                          `json:"pause_after,omitzero"`     // pause the job after this many failures in a row; 0 is never
@@ -74,6 +74,9 @@ type Job struct {
 	SkipCount      uint64                       `json:"skip_count,omitzero"`      // read-only: number of skipped due times
 	LastSkip       time.Time                    `json:"last_skip,omitzero"`       // read-only: time of the last skip
 	PausedBy       string                       `json:"paused_by,omitzero"`       // read-only: pause that holds the job now, or its next due time
+	PausedFrom     time.Time                    `json:"paused_from,omitzero"`     // read-only: when that pause begins; absent if it holds the job now
+	PausedUntil    time.Time                    `json:"paused_until,omitzero"`    // read-only: when it ends; absent if it has no end
+	PauseCause     string                       `json:"pause_cause,omitzero"`     // read-only: set if Orrery wrote that pause for this job: its pause_after, job skip, or job disable --until (failures, skip, disable)
 	ScheduleText   string                       `json:"schedule_text,omitzero"`   // read-only: human-readable description of the schedule
 	Version        uint64                       `json:"version,omitzero"`         // read-only: version of the definition, also in the ETag; use it with If-Match
 	CreatedAt      time.Time                    `json:"created_at,omitzero"`      // read-only: time of creation
@@ -191,14 +194,16 @@ type Execution struct {
 	WaitsFor        string            `json:"waits_for,omitzero"`   // the wait in words
 	RetryAt         time.Time         `json:"retry_at,omitzero"`    // time of the next attempt, in state backoff
 	Children        []Child           `json:"children,omitzero"`    // executions that this one triggered; only when a single execution is requested
-	Values          []Value           `json:"values,omitzero"`      // its parameters; only when a single execution is requested
+	Values          []Value           `json:"values,omitzero"`      // its parameters; only for a single execution, and in lists with limit
 	Results         map[string]string `json:"results,omitzero"`     // what its last attempt hands to the jobs that need it
 	Booking         string            `json:"booking,omitzero"`     // key of its booking
 	Source          string            `json:"source,omitzero"`      // the call, file or topic that booked it
+	Trigger         string            `json:"trigger,omitzero"`     // the kind of that source (webhook, file, message)
+	Caller          string            `json:"caller,omitzero"`      // who called the webhook: the name of the secret with the key, and the address
 	Repairs         string            `json:"repairs,omitzero"`     // execution that this one replaces
 	RepairedBy      string            `json:"repaired_by,omitzero"`
 	Marked          bool              `json:"marked,omitzero"` // it was marked as done, and did not run
-	By              string            `json:"by,omitzero"`     // name of the API token that booked, retried or marked it
+	By              string            `json:"by,omitzero"`     // name of the API token that started, booked, retried or marked it
 	Pause           string            `json:"pause,omitzero"`  // pause that holds or skipped it, or that its failure began
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/text/encoding/japanese"
 )
 
 // noonZone returns a time zone in which it is about noon, so that the date stays the same during a test, and
@@ -43,8 +45,8 @@ func TestACalendarIsImportedEditedAndRestored_long(t *testing.T) {
 	s.do("pause set later --from 2199-01-01T00:00 --for 2h --timezone Europe/Berlin --jobs daily", "until 2199-01-01 02:00 CET")
 	s.do("pause delete later")
 	s.do("calendar versions closed", `(?m)^3 .*\n2 .*\n1 `)
-	s.pipe(s.do("job export"), "job plan -f -", exitOK, `none +calendar closed`, `none +pause weekly`, `none +daily`)
-	s.pipe(s.do("job export -o json"), "job plan -f -", exitOK, `none +calendar closed`)
+	s.pipe(s.do("job export"), "job plan -f -", exitOK, "unchanged: 3 definitions")
+	s.pipe(s.do("job export -o json"), "job plan -f -", exitOK, "unchanged: 3 definitions")
 	s.pipe("name: typo\nschedule: '@daily'\ncommand: 'true'\ndays: {except: [closd]}", "job apply -f -", exitUsage, `stdin:4`, `did you mean "?closed`)
 }
 
@@ -100,4 +102,13 @@ func TestALateReportIsAnnouncedAndReleased_long(t *testing.T) {
 	s.do("job run import --wait")
 	s.untilFile("report", date(0))
 	expect("recovery")
+}
+
+func TestHolidaysAreReadAsTheyAreEncoded(t *testing.T) {
+	shiftJIS, _ := japanese.ShiftJIS.NewEncoder().String("国民の祝日・休日月日,国民の祝日・休日名称\r\n2027/1/1,元日\r\n")
+	for _, file := range []string{shiftJIS, "BEGIN:VCALENDAR\nBEGIN:VEVENT\nDTSTART:20270101\nSUMMARY:\xe5\r\n \x85\x83日\nEND:VEVENT\nEND:VCALENDAR"} {
+		if out, stderr, _ := run(t, file, "calendar", "import", "-", "--name", "japan"); !strings.Contains(out, "2027-01-01 元日") {
+			t.Errorf("%q: %s%s", file, out, stderr)
+		}
+	}
 }

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,8 +22,8 @@ func statusCommand() *cobra.Command {
 	cmd := withClient(&cobra.Command{
 		Use:   "status",
 		Short: "Show the cluster's health",
-		Long: "Show the cluster's health on one screen: the leader, unreachable or lagging members, pauses, waiting\n" +
-			"executions and their reasons, failing jobs, and the next due times.\n\n" +
+		Long: "Show the cluster's health on one screen: the leader, unreachable or lagging members, pauses, the jobs\n" +
+			"that need attention, each with its cause and its cure, and the next due times.\n\n" +
 			"Exit codes: 0 healthy, 1 needs attention, 6 no leader or no member is reachable.",
 		Args: checkArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -44,6 +43,7 @@ func statusCommand() *cobra.Command {
 		return nil
 	})
 	s.addFlags(cmd, true)
+	scopeFlag(cmd, "of jobs, show only those of this scope")
 	return cmd
 }
 
@@ -58,6 +58,9 @@ func statusTable(s api.Status) printer.Table {
 	}
 	if len(s.FailedJobs) > 0 {
 		t.Add("", "for details: orrery execution why "+s.FailedJobs[0].Job)
+	}
+	for _, a := range s.Acknowledged {
+		t.Add("KNOWN", describeAcknowledged(a))
 	}
 	for _, warning := range s.Warnings {
 		t.Add("WARNING", warning)
@@ -179,7 +182,7 @@ func auditCommand() *cobra.Command {
 	sinceFlag(f, &since, "show only entries written")
 	f.BoolVarP(&follow, "follow", "f", false, "show the oldest first, then new entries as they are written; with -o json, one per line")
 	f.IntVar(&query.Limit, "limit", 50, "maximum number to show; 0 shows all")
-	_ = cmd.RegisterFlagCompletionFunc("job", completeNames(jobNames))
+	scopeFlag(cmd, "show only entries of this scope")
 	s.addFlags(cmd, true)
 	return cmd
 }
@@ -187,7 +190,7 @@ func auditCommand() *cobra.Command {
 func auditTable(rows []api.AuditRow) printer.Table {
 	t := printer.Table{Columns: []string{"AT", "WHO", "FROM", "MEMBER", "ACTION", "TARGET", "SCOPE", "VERSION", "EXECUTION"}}
 	for _, r := range rows {
-		t.Add(r.At.Time, r.Who, orDash(r.From), r.Member, r.Action, orDash(cmp.Or(r.Job, r.About)), orDash(r.Scope), orDash(r.Version), orDash(r.Execution))
+		t.Add(r.At.Time, r.Who, orDash(r.From), r.Member, r.Action, orDash(strings.Trim(r.Job+": "+r.About, ": ")), orDash(r.Scope), orDash(r.Version), orDash(r.Execution))
 	}
 	return t.WithoutEmpty("SCOPE")
 }

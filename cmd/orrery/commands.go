@@ -10,13 +10,33 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
 )
 
-// commands returns all commands.
-func commands() []*cobra.Command {
-	return []*cobra.Command{
-		statusCommand(), upcomingCommand(), rehearseCommand(), topCommand(), logsCommand(), jobCommand(), executionCommand(), memberCommand(), raftCommand(), snapshotCommand(), recordingCommand(),
-		bookingCommand(), resourceCommand(), calendarCommand(), pauseCommand(), resumeCommand(), auditCommand(), secretCommand(), notifyCommand(), mcpCommand(),
-		agentCommand(), reloadCommand(), superviseCommand(), pluginCommand(), rehearsalCommand(), leaveCommand(), healthCommand(),
-		loginCommand(), logoutCommand(), keygenCommand(), tokenCommand(), scopeCommand(), whoamiCommand(), tlsCommand(), versionCommand(), docCommand(), benchCommand(),
+// addCommands adds all commands, under the headings of the help.
+func addCommands(root *cobra.Command) {
+	under := func(heading string, all ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: heading, Title: heading + ":"})
+		for _, cmd := range all {
+			cmd.GroupID = heading
+		}
+		root.AddCommand(all...)
+	}
+	under("Daily work", statusCommand(), topCommand(), jobCommand(), executionCommand(), logsCommand(), bookingCommand(), upcomingCommand(), rehearseCommand(),
+		pauseCommand(), resumeCommand(), calendarCommand(), resourceCommand())
+	under("Teams", scopeCommand(), tokenCommand(), secretCommand(), auditCommand(), loginCommand(), logoutCommand(), whoamiCommand())
+	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(), raftCommand(), snapshotCommand(), recordingCommand(), notifyCommand(),
+		keygenCommand(), tlsCommand())
+	under("Tools", mcpCommand(), benchCommand(), docCommand(), versionCommand())
+	root.SetHelpCommandGroupID("Tools")
+	root.SetCompletionCommandGroupID("Tools")
+	root.AddCommand(superviseCommand(), pluginCommand(), rehearsalCommand())
+	addCompletions(root)
+	addSpellings(root)
+}
+
+// eachCommand calls visit for cmd and all commands below it.
+func eachCommand(cmd *cobra.Command, visit func(*cobra.Command)) {
+	visit(cmd)
+	for _, below := range cmd.Commands() {
+		eachCommand(below, visit)
 	}
 }
 

@@ -28,7 +28,8 @@ type connection struct {
 	cfg    client.Config
 	public bool // the endpoint needs neither a token nor a valid certificate
 
-	readOnly bool // members limit the token to reading; older ones ignore that
+	exchanges bool // the command exchanges the ID token itself
+	readOnly  bool // members limit the token to reading; older ones ignore that
 }
 
 // withClient adds the connection flags to cmd and makes it call run with a client.
@@ -41,11 +42,16 @@ func (t *connection) withClient(cmd *cobra.Command, run func(cmd *cobra.Command,
 	t.cfg.Latest = true
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t.cfg.Notice = func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) }
-		c, err := t.dial()
+		scope, err := chosenScope(cmd)
 		if err != nil {
 			return err
 		}
-		return withHint(run(cmd, c, args))
+		c, err := t.dial()
+		if err != nil {
+			return withHint(err)
+		}
+		warnOfUnknownScope(cmd, c, scope)
+		return withHint(run(cmd, c.Within(scope), args))
 	}
 	return cmd
 }
@@ -55,6 +61,8 @@ func withHint(err error) error {
 	switch {
 	case errors.Is(err, client.ErrNoAgent):
 		return fmt.Errorf("%w: start one, or set --addr", err)
+	case errors.Is(err, client.ErrNoToken) && os.Getenv("CI") != "":
+		return fmt.Errorf("%w: set ORRERY_ID_TOKEN for a pipeline that a scope lists, or ORRERY_TOKEN", err)
 	case errors.Is(err, client.ErrNoToken):
 		return fmt.Errorf("%w: run orrery login, or set ORRERY_TOKEN or --token", err)
 	}
@@ -78,10 +86,7 @@ func (t *connection) setDefaultPatience(cmd *cobra.Command, patience time.Durati
 	cmd.Flags().Lookup("patience").DefValue = patience.String()
 }
 
-// completionTimeout is how long a shell may wait for completions.
-const completionTimeout = 2 * time.Second
-
-// dialFlags returns a client for the connection flags of a command.
+// dialFlags returns a client for the connection flags of a command, and its --scope.
 func dialFlags(cmd *cobra.Command) (*client.Client, error) {
 	var t connection
 	f := cmd.Flags()
@@ -89,7 +94,12 @@ func dialFlags(cmd *cobra.Command) (*client.Client, error) {
 	t.cfg.Token, _ = f.GetString("token")
 	t.cfg.CAFile, _ = f.GetString("ca-file")
 	t.cfg.SkipVerify, _ = f.GetBool("insecure-skip-verify")
-	return t.dial()
+	c, err := t.dial()
+	if err != nil {
+		return nil, err
+	}
+	scope, _ := chosenScope(cmd)
+	return c.Within(scope), nil
 }
 
 func (t *connection) dial() (*client.Client, error) {
@@ -106,8 +116,13 @@ func (t *connection) dial() (*client.Client, error) {
 			t.cfg.CAFile, t.cfg.ServerName = local.CAFile, local.ServerName
 		}
 	}
-	if t.cfg.Token == "" && !t.public {
-		t.cfg.Token = savedToken(t.cfg.Address)
+	if t.cfg.Token == "" && !t.public && !t.exchanges {
+		var err error
+		if t.cfg.IDTokens, err = idTokens(t.cfg.Address); err != nil {
+			return nil, err
+		} else if t.cfg.IDTokens == nil {
+			t.cfg.Token = savedToken(t.cfg.Address)
+		}
 	}
 	if t.readOnly { // orrery mcp runs many commands in one process, so they must not leave connections open
 		t.cfg.Header = http.Header{"X-Orrery-Read-Only": {"true"}, "Connection": {"close"}}

@@ -52,7 +52,7 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if f := v.Type().Field(i); f.Tag.Get("readOnly") == "" {
+			if f := v.Type().Field(i); f.Tag.Get("readOnly") == "" && f.Tag.Get("json") != "-" {
 				draw(t, v.Field(i), name+"."+f.Name)
 			}
 		}
@@ -63,10 +63,14 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 		}
 	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
-		for _, key := range rapid.SliceOfNDistinct(nasty, 0, 3, rapid.ID).Draw(t, name) {
+		keys := rapid.SliceOfNDistinct(nasty, 0, 3, rapid.ID).Draw(t, name)
+		for _, key := range keys {
 			item := reflect.New(v.Type().Elem()).Elem()
 			draw(t, item, name+"."+key)
 			v.SetMapIndex(reflect.ValueOf(key), item)
+		}
+		if params, ok := v.Interface().(api.Params); ok {
+			params.SetOrder(keys)
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), rapid.IntRange(0, 2).Draw(t, name), 2))

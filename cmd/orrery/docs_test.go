@@ -16,7 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
 )
 
-// Every orrery command in the docs must exist, with its flags.
+// Every orrery command in the docs must exist, with its flags, and be spelled as in the help.
 func TestDocumentedCommandsExist(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*.md")
 	if err != nil {
@@ -41,10 +41,16 @@ func TestDocumentedCommandsExist(t *testing.T) {
 				t.Errorf("%s: there is no command orrery %s", filepath.Base(page), match[1])
 				continue
 			}
+			if cmd.Hidden && cmd.Short == "" || !strings.HasPrefix("orrery "+match[1], cmd.CommandPath()) {
+				t.Errorf("%s: orrery %s is not the spelling that the help shows", filepath.Base(page), match[1])
+			}
+			if cmd.CommandPath() == "orrery token create" && slices.Contains(rest, "--scope") && !slices.Contains(rest, "--role") {
+				t.Errorf("%s: orrery %s: a role belongs in --role", filepath.Base(page), match[1])
+			}
 			for _, word := range rest {
 				name, long := strings.CutPrefix(word, "--")
-				if name, _, _ = strings.Cut(strings.TrimRight(name, ").,;"), "="); long && name != "" && cmd.Flag(name) == nil {
-					t.Errorf("%s: orrery %s: %s has no flag --%s", filepath.Base(page), match[1], cmd.CommandPath(), name)
+				if name, _, _ = strings.Cut(strings.TrimRight(name, ").,;"), "="); long && name != "" && (cmd.Flag(name) == nil || cmd.Flag(name).Hidden) {
+					t.Errorf("%s: orrery %s: the help of %s has no flag --%s", filepath.Base(page), match[1], cmd.CommandPath(), name)
 				}
 			}
 		}
@@ -63,7 +69,7 @@ func TestExamplesWorkInZsh(t *testing.T) { usagetest.Examples(t, rootCommand()) 
 
 func TestReferenceHasDefaults(t *testing.T) {
 	doc, _, _ := run(t, "", "doc")
-	for _, want := range []string{"| `--patience duration` | `10s` |", "| `--scope strings` | `read` |", "| `--after string` | now |", "| `--wait` |  |"} {
+	for _, want := range []string{"| `--patience duration` | `10s` |", "| `--expires duration` | `90d` |", "| `--after string` | now |", "| `--wait` |  |"} {
 		if !strings.Contains(doc, want) {
 			t.Errorf("no row starts with %s", want)
 		}

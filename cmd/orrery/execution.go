@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,14 +40,11 @@ func executionListCommand() *cobra.Command {
 		return l.show(cmd, c)
 	})
 	l.addFlags(cmd, 50)
-	f := cmd.Flags()
-	f.StringVar(&l.query.State, "state", "", "filter by state, comma-separated: queued, running, backoff, cancelling, succeeded, failed, lost, cancelled, skipped")
-	f.StringVar(&l.query.Member, "member", "", "filter by the member that ran them")
-	f.StringVar(&l.query.Reason, "reason", "", "filter by the reason they ended or were skipped, comma-separated, such as exit,deadline")
-	f.StringVar(&l.query.Cause, "cause", "", "filter by cause, comma-separated: scheduled, catch_up, manual, chain, backfill, boot, booking, repair")
-	sinceFlag(f, &l.since, "show only executions created")
+	scopeFlag(cmd, "filter by the scope of their job")
 	return cmd
 }
+
+var executionStates = enumOf[api.Execution]("State")
 
 // executionList lists executions. It omits skipped ones unless they are requested, because a job
 // that takes longer than its period has more skips than runs.
@@ -59,8 +57,15 @@ type executionList struct {
 
 func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
 	l.output.addFlags(cmd, true)
-	cmd.Flags().IntVar(&l.query.Limit, "limit", limit, "maximum number to show; 0 shows all")
-	cmd.Flags().BoolVar(&l.skipped, "skipped", false, "include skipped runs; consecutive ones share a record")
+	f := cmd.Flags()
+	f.IntVar(&l.query.Limit, "limit", limit, "maximum number to show; 0 shows all")
+	f.BoolVar(&l.skipped, "skipped", false, "include skipped runs; consecutive ones share a record")
+	f.StringVar(&l.query.State, "state", "", "filter by state, comma-separated: "+strings.Join(executionStates, ", "))
+	f.StringVar(&l.query.Member, "member", "", "filter by the member that ran them")
+	f.StringVar(&l.query.Reason, "reason", "", "filter by the reason they ended or were skipped, comma-separated, such as exit,deadline")
+	f.StringVar(&l.query.Cause, "cause", "", "filter by cause, comma-separated: "+strings.Join(enumOf[api.Execution]("Cause"), ", "))
+	f.StringVar(&l.query.Search, "search", "", "filter by text in a parameter (as name=value), the key of the booking, or who started them; ignores case")
+	sinceFlag(f, &l.since, "show only executions created")
 }
 
 // currentQuery returns the query with its start relative to the current time.
@@ -104,7 +109,7 @@ func (l *executionList) hiddenSkips(ctx context.Context, c *client.Client) int {
 
 func executionTable(all []api.Execution) printer.Table {
 	t := printer.Table{
-		Columns:  []string{"ID", "JOB", "STATE", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT", "DATE", "REPAIRED BY"},
+		Columns:  []string{"ID", "JOB", "STATE", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT", "DATE", "REPAIRED BY", "STARTED BY", "VALUES"},
 		Optional: []string{"ATTEMPT", "CAUSE", "DUE", "DATE"},
 	}
 	for _, x := range all {
@@ -115,9 +120,10 @@ func executionTable(all []api.Execution) printer.Table {
 		if x.Success || x.ExitCode != 0 { // otherwise there may be no exit code
 			exit = strconv.Itoa(x.ExitCode)
 		}
-		t.Add(x.ID, x.JobName, x.State, orDash(x.Reason), x.Cause, x.Due, x.StartedAt, took, orDash(x.NodeName), x.Attempt, exit, orDash(x.Date), orDash(x.RepairedBy))
+		t.Add(x.ID, x.JobName, x.State, orDash(x.Reason), x.Cause, x.Due, x.StartedAt, took, orDash(x.NodeName), x.Attempt, exit, orDash(x.Date), orDash(x.RepairedBy),
+			orDash(x.StartedBy()), orDash(api.DescribeValues(x.Values)))
 	}
-	return t.WithoutEmpty("DATE", "REPAIRED BY")
+	return t.WithoutEmpty("DATE", "REPAIRED BY", "STARTED BY", "VALUES")
 }
 
 func executionGetCommand() *cobra.Command {
@@ -236,8 +242,30 @@ func byID(ctx context.Context, c *client.Client, names []string) (job, id string
 	if len(names) == 2 {
 		return names[0], names[1], nil
 	}
+	return byOwnID(ctx, c, names)
+}
+
+// byOwnID is byID for routes that have no job, and so cannot check it.
+func byOwnID(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
 	why, err := explainExecution(ctx, c, names)
-	return why.JobName, names[0], err
+	return why.JobName, names[len(names)-1], err
+}
+
+// findExecutions checks some IDs, which may follow the name of their job, and returns them. A number is a job if the next execution is one of it.
+func findExecutions(ctx context.Context, c *client.Client, names []string) (ids []string, err error) {
+	var job []string
+	if len(names) > 1 {
+		_, _, notID := api.ParseExecutionID(names[0])
+		if _, notOwn := explainExecution(ctx, c, names[:2]); notID != nil || notOwn == nil {
+			job, names = names[:1:1], names[1:]
+		}
+	}
+	for _, id := range names {
+		if _, err := explainExecution(ctx, c, append(job, id)); err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
 }
 
 // byJob is like byID, but also accepts JOB alone, which means its latest execution.
@@ -330,7 +358,7 @@ func explainWaitError(cmd *cobra.Command, c *client.Client, job, id string, err 
 	if gone != nil || !j.History.IsNone() {
 		return err
 	}
-	text := fmt.Sprintf("execution %s has ended; the job keeps no history, and its latest run ended with status %s", id, j.Status)
+	text := fmt.Sprintf("execution %s has ended; the job keeps no history, and its latest run ended with status %s", id, outcomeOf(j))
 	if j.Status != "success" {
 		return exitError{exitFailed, errors.New(text)}
 	}

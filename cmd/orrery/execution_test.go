@@ -34,7 +34,7 @@ func TestWaitForJobWithoutHistory(t *testing.T) {
 		job, said string
 		code      int
 	}{
-		{`{"name":"a","history":0,"status":"success"}`, "execution 5 has ended; the job keeps no history, and its latest run ended with status success", exitOK},
+		{`{"name":"a","history":0,"status":"success"}`, "execution 5 has ended; the job keeps no history, and its latest run ended with status succeeded", exitOK},
 		{`{"name":"a","history":0,"status":"failed"}`, "ended with status failed", exitFailed},
 		{`{"name":"a","status":"success"}`, "no execution 5", exitNotFound},
 	} {

@@ -6,10 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,8 +22,8 @@ import (
 
 func jobCommand() *cobra.Command {
 	return group("job", "Manage jobs",
-		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(), jobRunCommand(),
-		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobBackfillCommand(), jobRerunEarlyCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
+		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(), jobDetachCommand(), jobRunCommand(), jobRetryCommand(),
+		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobAcknowledgeCommand(), jobBackfillCommand(), jobRerunEarlyCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
 		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(), jobExportCommand(), jobImportCommand(), jobDroppedCommand())
 }
 
@@ -38,27 +35,44 @@ func jobListCommand() *cobra.Command {
 		Short: "List jobs",
 		Args:  noArgs("did you mean -q %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return show(cmd, s, func(ctx context.Context) ([]api.Job, error) { return c.Jobs(ctx, q) }, jobTable)
+		warnOfUnknownScope(cmd, c, q.Scope)
+		return show(cmd, s, func(ctx context.Context) ([]api.Job, error) { return c.Jobs(ctx, q) }, func(jobs []api.Job) printer.Table {
+			return withAttention(jobTable(jobs), attentionByJob(cmd.Context(), c))
+		})
 	})
 	s.addFlags(cmd, true)
 	f := cmd.Flags()
 	f.StringVarP(&q.Text, "query", "q", "", "filter by text in the name or display name")
 	f.StringVar(&q.Search, "search", "", "filter by text in the name, display name, owner or command; ignores case")
-	f.StringVar(&q.Status, "status", "", "filter by the last execution: success, failed, cancelled, untriggered, unplaced (no member could run it), or early (a clock was ahead)")
+	f.StringVar(&q.Status, "status", "", "filter by attention (it needs that) or acknowledged, or by the last execution: succeeded, failed, cancelled, untriggered, unplaced (no member could run it), or early (a clock was ahead)")
 	f.StringVar(&q.Disabled, "disabled", "", "filter by whether the job is disabled: true or false")
 	f.StringToStringVar(&q.Metadata, "metadata", nil, "filter by metadata key=value; repeatable")
 	f.StringVar(&q.Scope, "scope", "", "filter by scope")
 	f.StringVar(&q.Sort, "sort", "", "sort by name, displayname, schedule, owner, success_count, error_count, last_success, last_error, last_run or next")
 	f.BoolVar(&q.Desc, "desc", false, "sort in descending order")
+	completeFlag(cmd, "status", "attention", "acknowledged", "succeeded", "failed", "cancelled", "untriggered", "unplaced", "early")
+	completeFlag(cmd, "disabled", "true", "false")
+	completeFlag(cmd, "sort", "name", "displayname", "schedule", "owner", "success_count", "error_count", "last_success", "last_error", "last_run", "next")
 	return cmd
 }
 
 func jobTable(jobs []api.Job) printer.Table {
-	t := printer.Table{Columns: []string{"NAME", "SCHEDULE", "EXECUTOR", "STATUS", "NEXT", "SUCCEEDED", "FAILED"}}
+	t := printer.Table{Columns: []string{"NAME", "SCHEDULE", "EXECUTOR", "STATUS", "NEXT", "SUCCEEDED", "FAILED", "PAUSE"}}
 	for _, j := range jobs {
-		t.Add(j.Name, scheduleCell(j), j.Executor, statusCell(j), j.Next, j.SuccessCount, j.ErrorCount)
+		t.Add(j.Name, scheduleCell(j), j.Executor, statusCell(j), j.Next, j.SuccessCount, j.ErrorCount, pauseCell(j))
 	}
-	return t
+	return t.WithoutEmpty("PAUSE")
+}
+
+// pauseCell names the pause that holds a job now or at its next due time.
+func pauseCell(j api.Job) string {
+	switch {
+	case j.PauseCause == api.PauseBySkip:
+		return "skips the next run"
+	case !j.PausedFrom.IsZero():
+		return j.PausedBy + " from " + printer.Time(j.PausedFrom.Time)
+	}
+	return orDash(j.PausedBy)
 }
 
 // scheduleCell returns the schedule of a job, or what else starts it.
@@ -80,25 +94,58 @@ func statusCell(j api.Job) string {
 	switch {
 	case j.Disabled:
 		return "disabled"
-	case j.PausedBy != "":
+	case j.PausedNow():
 		return "paused"
 	}
-	return orDash(j.Status)
+	return orDash(outcomeOf(j))
 }
+
+// outcomeOf returns how the last execution of a job has ended, in the word for the state of that execution.
+func outcomeOf(j api.Job) string { return strings.Replace(j.Status, "success", "succeeded", 1) }
 
 func jobGetCommand() *cobra.Command {
 	s := outputFlags{}
 	cmd := withClient(&cobra.Command{
-		Use:               "get NAME",
-		Short:             "Show a job",
+		Use:   "get NAME",
+		Short: "Show a job",
+		Long: "Show a job. A terminal gets its state and its definition, without the keys that are not set. Files, pipes\n" +
+			"and --output get every field of the API; for only the definition there, use `job export NAME`.",
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if printer.Terminal(cmd.OutOrStdout()) != nil && !cmd.Flags().Changed("output") {
+			return show(cmd, s, func(ctx context.Context) (api.Fields, error) {
+				j, err := c.Job(ctx, names[0])
+				if err == nil {
+					fmt.Fprintln(cmd.OutOrStdout(), "#", printer.Plain(describeJob(j)))
+				}
+				return j.AsWritten(), err
+			}, nil)
+		}
 		return show(cmd, s, func(ctx context.Context) (api.Job, error) { return c.Job(ctx, names[0]) }, func(j api.Job) printer.Table { return jobTable([]api.Job{j}) })
 	})
 	s.addFlags(cmd, true)
 	s.setDefault(cmd, "yaml")
 	return cmd
+}
+
+// describeJob returns the state of a job in a line.
+func describeJob(j api.Job) string {
+	facts := []string{"no run has ended yet"}
+	if j.Status != "" {
+		facts[0] = "last run: " + outcomeOf(j)
+	}
+	switch {
+	case j.Disabled:
+		facts = append(facts, "disabled")
+	case j.PausedNow():
+		facts = append(facts, "held by the pause "+j.PausedBy)
+	case j.PausedBy != "":
+		facts = append(facts, "its next due time is in the pause "+j.PausedBy)
+	case !j.Next.IsZero():
+		facts = append(facts, "next: "+printer.Time(j.Next))
+	}
+	return strings.Join(append(facts, fmt.Sprintf("%d succeeded, %d failed; version %d", j.SuccessCount, j.ErrorCount, j.Version)), "; ")
 }
 
 func jobDeleteCommand() *cobra.Command {
@@ -108,11 +155,14 @@ func jobDeleteCommand() *cobra.Command {
 			"deleted too, so `job restore` cannot bring a job back. Use `job export` first to keep the definition,\n" +
 			"or `job disable` to keep the job.",
 		ValidArgsFunction: completeNames(jobNames),
-	}, (*client.Client).DeleteJob, printCancelled)
+	}, allVersions, (*client.Client).DeleteJob, printCancelled)
 }
 
-// deleteCommand makes cmd call remove for each of its arguments, after the warnings about each and a confirmation.
-func deleteCommand[T any](cmd *cobra.Command, remove func(*client.Client, context.Context, string) (T, error), warn ...func(*cobra.Command, *client.Client, string)) *cobra.Command {
+const allVersions = " with all versions"
+
+// deleteCommand makes cmd call remove for each of its arguments, after the warnings about each and a confirmation, whose
+// question ends with also.
+func deleteCommand[T any](cmd *cobra.Command, also string, remove func(*client.Client, context.Context, string) (T, error), warn ...func(*cobra.Command, *client.Client, string)) *cobra.Command {
 	var yes bool
 	cmd.Use, cmd.Args = "delete NAME…", checkArgs(cobra.MinimumNArgs(1))
 	withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
@@ -121,7 +171,7 @@ func deleteCommand[T any](cmd *cobra.Command, remove func(*client.Client, contex
 				warn(cmd, c, name)
 			}
 		}
-		if err := confirm(cmd, yes, "Delete "+strings.Join(names, ", ")+" with all versions?"); err != nil {
+		if err := confirm(cmd, yes, "Delete "+strings.Join(names, ", ")+also+"?"); err != nil {
 			return err
 		}
 		for _, name := range names {
@@ -200,65 +250,6 @@ func jobDisableCommand() *cobra.Command {
 	return cmd
 }
 
-// eachJobCommand makes cmd call do for each job that its arguments match. It continues after errors and returns
-// all of them.
-func eachJobCommand(cmd *cobra.Command, do func(cmd *cobra.Command, c *client.Client, name string) error) *cobra.Command {
-	cmd.Args, cmd.ValidArgsFunction = checkArgs(cobra.MinimumNArgs(1)), completeNames(jobNames)
-	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
-		names, err := matchJobs(cmd.Context(), c, patterns)
-		for _, name := range names {
-			if failed := do(cmd, c, name); failed != nil {
-				err = errors.Join(err, fmt.Errorf("%s: %w", name, failed))
-			}
-		}
-		return err
-	})
-}
-
-// matchJobs returns the names of the jobs that the patterns match. Names without wildcards are
-// returned as they are, even if there is no such job.
-func matchJobs(ctx context.Context, c *client.Client, patterns []string) (names []string, err error) {
-	for _, pattern := range patterns {
-		if !isPattern(pattern) {
-			names = append(names, pattern)
-			continue
-		}
-		if _, err := path.Match(pattern, ""); err != nil {
-			return nil, usagef("%q: expected a pattern such as 'web-*'", pattern)
-		}
-		found, err := c.Jobs(ctx, client.JobQuery{Text: longestLiteral(pattern)})
-		if err != nil {
-			return nil, err
-		}
-		before := len(names)
-		for _, job := range found {
-			if matches, _ := path.Match(pattern, job.Name); matches {
-				names = append(names, job.Name)
-			}
-		}
-		if len(names) == before {
-			return nil, orrery.Errorf(orrery.NotFound, "no job matches %s", pattern)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names), nil
-}
-
-func isPattern(name string) bool { return strings.ContainsAny(name, `*?[\`) }
-
-// longestLiteral returns the longest text that every name matching the pattern contains.
-func longestLiteral(pattern string) (longest string) {
-	if strings.ContainsAny(pattern, `[\`) {
-		return ""
-	}
-	for part := range strings.FieldsFuncSeq(pattern, func(r rune) bool { return r == '*' || r == '?' }) {
-		if len(part) > len(longest) {
-			longest = part
-		}
-	}
-	return longest
-}
-
 func jobHistoryCommand() *cobra.Command {
 	var l executionList
 	cmd := withClient(&cobra.Command{
@@ -285,38 +276,6 @@ func namesOf[T any](all []T, name func(T) string) []string {
 		names[i] = name(one)
 	}
 	return names
-}
-
-// completable matches names without a special meaning in any shell. Completion scripts expand what
-// they receive, and there is no quoting that all shells understand, so other names are not offered.
-var completable = regexp.MustCompile(`^[\pL\pN_][\pL\pM\pN_.:@/+-]*$`)
-
-// completeNames completes arguments with names from the agent.
-func completeNames(list func(context.Context, *client.Client) ([]string, error)) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-		c, err := dialFlags(cmd)
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveError
-		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
-		defer cancel()
-		names, err := list(ctx, c)
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveError
-		}
-		return slices.DeleteFunc(names, func(name string) bool { return !completable.MatchString(name) }), cobra.ShellCompDirectiveNoFileComp
-	}
-}
-
-// completeFirst is completeNames for the first argument only.
-func completeFirst(list func(context.Context, *client.Client) ([]string, error)) cobra.CompletionFunc {
-	complete := completeNames(list)
-	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-		if len(args) > 0 {
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		}
-		return complete(cmd, args, typed)
-	}
 }
 
 func jobVersionsCommand() *cobra.Command {

@@ -142,6 +142,9 @@ func showChanges(cmd *cobra.Command, s outputFlags, fetch func(context.Context) 
 		plan, err = fetch(ctx)
 		return plan, err
 	}, planTable)
+	if same := countUnchanged(plan); err == nil && s.format == "table" && same > 0 {
+		fmt.Fprintln(cmd.ErrOrStderr(), "unchanged:", printer.Plural(same, "definition")) // scripts take each row for a change
+	}
 	for _, change := range plan.Changes {
 		if err == nil && s.format == "table" {
 			printEffects(cmd.OutOrStdout(), change)
@@ -177,9 +180,21 @@ func printWarnings(w io.Writer, kind, name string, warnings []string) {
 	}
 }
 
-func planTable(p api.Plan) printer.Table {
-	t := printer.Table{Columns: []string{"ACTION", "JOB", "FIELDS", "ERROR"}}
+func isUnchanged(c api.Change) bool { return c.Action == api.ActionNone && c.Error == "" }
+
+func countUnchanged(p api.Plan) int {
+	return len(p.Changes) - len(slices.DeleteFunc(slices.Clone(p.Changes), isUnchanged))
+}
+
+// planTable has a row for each definition that changes, or cannot. It is empty if all stay the same.
+func planTable(p api.Plan) (t printer.Table) {
+	if len(p.Changes) == 0 || countUnchanged(p) < len(p.Changes) {
+		t.Columns = []string{"ACTION", "JOB", "FIELDS", "ERROR"}
+	}
 	for _, c := range p.Changes {
+		if isUnchanged(c) {
+			continue
+		}
 		if c.Kind != "" {
 			t.Columns[1], c.Name = "NAME", c.Kind+" "+c.Name
 		}
@@ -199,6 +214,7 @@ func jobExportCommand() *cobra.Command {
 		if scope != "" && len(names) > 0 {
 			return usagef("--scope cannot be combined with job names")
 		}
+		warnOfUnknownScope(cmd, c, scope)
 		jobs, err := jobsOf(cmd.Context(), c, scope, names)
 		if err != nil {
 			return err
@@ -217,7 +233,8 @@ func jobExportCommand() *cobra.Command {
 	return cmd
 }
 
-// warnIfRedacted warns that an export lacks the secrets that the token may not see.
+// warnIfRedacted warns that an export lacks the secrets that the token may not see. The warning is a comment in YAML,
+// since assistants get it together with the definitions.
 func warnIfRedacted(w io.Writer, jobs []api.Job) {
 	hidden := 0
 	for _, j := range jobs {
@@ -226,7 +243,7 @@ func warnIfRedacted(w io.Writer, jobs []api.Job) {
 		}
 	}
 	if hidden > 0 {
-		fmt.Fprintf(w, "warning: %d of %d jobs have %s in place of secrets, so apply will reject them: export with a token that has the role write\n", hidden, len(jobs), orrery.Redacted)
+		fmt.Fprintf(w, "# warning: %d of %d jobs have %s in place of secrets, so apply will reject them: export with a token that has the role write\n", hidden, len(jobs), orrery.Redacted)
 	}
 }
 

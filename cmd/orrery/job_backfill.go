@@ -33,8 +33,6 @@ func jobBackfillCommand() *cobra.Command {
 			"  orrery job backfill 'import-*' report --from 2027-03-01 --to 2027-03-14 --dry-run\n" +
 			"  orrery job backfill ledger --failed --wait\n" +
 			"  orrery job backfill ledger --cancel",
-		Args:              checkArgs(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, patterns []string) (err error) {
 		start := b.From != "" || b.To != "" || b.Failed || b.StopOnFailure || b.LatestFirst || dryRun || len(values) > 0 || cmd.Flags().Changed("parallel")
 		switch {
@@ -77,6 +75,7 @@ func jobBackfillCommand() *cobra.Command {
 		}
 		return err
 	})
+	chooseJobs(cmd)
 	s.addFlags(cmd, false)
 	values = addValuesFlag(cmd, "value of a parameter, for the jobs that declare it")
 	f := cmd.Flags()

@@ -26,6 +26,9 @@ func jobRerunEarlyCommand() *cobra.Command {
 		if all == (len(names) > 0) {
 			return usagef("expected the names of jobs, or --all")
 		}
+		if !all && c.Scope() != "" {
+			return usagef("--scope needs --all")
+		}
 		if all {
 			jobs, err := c.Jobs(cmd.Context(), client.JobQuery{Status: "early"})
 			if err != nil {
@@ -51,6 +54,7 @@ func jobRerunEarlyCommand() *cobra.Command {
 		return failed
 	})
 	cmd.Flags().BoolVar(&all, "all", false, "repeat the early runs of all jobs")
+	scopeFlag(cmd, "with --all: only of the jobs of this scope")
 	return cmd
 }
 

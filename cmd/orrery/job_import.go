@@ -35,6 +35,10 @@ type imported struct {
 	skipped int // jobs that could not be converted
 	watched []watchedCrontab
 
+	// says lists the fields that the format has, and those keys of a field, such as metadata.tags. An import sets or
+	// removes these. It sets others only if it has a value for them: see keepAdditions.
+	says []string
+
 	apply func(cmd *cobra.Command, c *client.Client, jobs []api.Job) error // creates the jobs
 }
 
@@ -48,11 +52,11 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 	var format string
 	cmd = withClient(cmd, func(cmd *cobra.Command, c *client.Client, paths []string) error {
 		found, err := read(cmd, paths)
+		for _, text := range cmp.Or(found, &imported{}).notes { // they may explain the error
+			fmt.Fprintln(cmd.ErrOrStderr(), text)
+		}
 		if err != nil {
 			return err
-		}
-		for _, text := range found.notes {
-			fmt.Fprintln(cmd.ErrOrStderr(), text)
 		}
 		if len(found.jobs)+len(found.named) == 0 {
 			return errors.New("found nothing to import")
@@ -60,13 +64,16 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 		if !apply {
 			return export(cmd.OutOrStdout(), format, found.jobs, found.named...)
 		}
+		if err := found.keepAdditions(cmd, c); err != nil {
+			return err
+		}
 		err = found.apply(cmd, c, found.jobs)
 		if err == nil && found.skipped > 0 {
 			err = exitError{exitFailed, fmt.Errorf("%d skipped (see above), all others applied", found.skipped)}
 		}
 		return err
 	})
-	cmd.Flags().BoolVar(&apply, "apply", false, "apply the definitions to the cluster instead of printing them")
+	cmd.Flags().BoolVar(&apply, "apply", false, "apply the definitions to the cluster instead of printing them; existing ones keep what the files cannot say")
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
 	return cmd
 }
@@ -75,6 +82,10 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 func applyAll(cmd *cobra.Command, c *client.Client, jobs []api.Job) error {
 	return applyJobs(cmd, c, outputFlags{format: "table"}, api.Declaration{Jobs: jobs})
 }
+
+// crontabSays lists what a line of a crontab can say.
+var crontabSays = strings.Fields("schedule executor executor_config.command executor_config.shell executor_config.env executor_config.payload " +
+	"executor_config.cwd executor_config.su")
 
 // crontabOptions has the flags of import crontab.
 type crontabOptions struct {
@@ -112,6 +123,7 @@ func importCrontabCommand() *cobra.Command {
 	f.StringToStringVar(&o.tags, "tag", nil, "tag=value of the members that run the jobs; repeatable (default: any member)")
 	f.StringVar(&o.prefix, "prefix", "", "start of new job names, such as db1-, to tell the jobs of several machines apart")
 	f.StringSliceVar(&o.only, "job", nil, "import only the job of this name; repeatable")
+	completeFlag(cmd, "job") // it is not in the cluster yet
 	f.StringVar(&o.watch, "watch", "", "leave the jobs with cron, and write crontabs that report their runs into this `folder`")
 	f.StringVar(&o.ping, "ping", "", "with --watch: `URL` that the crontabs report to, ending in /ping/KEY")
 	return cmd
@@ -121,7 +133,7 @@ func readCrontabs(stdin io.Reader, paths []string, o crontabOptions) (*imported,
 	if o.system != "" && o.system != "yes" && o.system != "no" {
 		return nil, usagef("--user-column %q: expected yes or no", o.system)
 	}
-	found, taken := &imported{apply: applyAll}, map[string]bool{}
+	found, taken := &imported{apply: applyAll, says: crontabSays}, map[string]bool{}
 	if o.zone == "" {
 		if o.zone = machineZone(); o.zone != "" {
 			found.note("assuming %s, this machine's time zone; override with --timezone", o.zone)

@@ -41,6 +41,10 @@ func importDkronCommand() *cobra.Command {
 	return cmd
 }
 
+// dkronSays lists Dkron's fields.
+var dkronSays = strings.Fields("displayname timezone schedule owner owner_email disabled tags metadata retries parent_job processors concurrency " +
+	"executor executor_config ephemeral expires_at starts_at")
+
 // readDkron converts Dkron's jobs. Jobs that would behave differently here get compat: dkron.
 func readDkron(text []byte, zone string) (*imported, error) {
 	var jobs []api.Job
@@ -48,7 +52,7 @@ func readDkron(text []byte, zone string) (*imported, error) {
 	if err != nil {
 		return nil, err
 	}
-	found := &imported{apply: restoreEach}
+	found := &imported{apply: restoreEach, says: dkronSays}
 	if len(unknown) > 0 {
 		found.note("unknown fields are ignored: %s", strings.Join(unknown, ", "))
 	}

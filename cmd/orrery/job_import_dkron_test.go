@@ -84,6 +84,10 @@ func TestImportDkronReportsSkippedJobs(t *testing.T) {
 func TestImportDkronCreatesEach(t *testing.T) {
 	var sent []api.Job
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet { // no job exists yet
+			_, _ = w.Write([]byte("[]"))
+			return
+		}
 		file, _, err := r.FormFile("file")
 		if err == nil {
 			err = json.NewDecoder(file).Decode(&sent)

@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"path"
 	"strings"
 	"time"
@@ -58,17 +59,31 @@ type healthcheck struct {
 	Timeout  int32  `json:"timeout"` // period in seconds, if there is no schedule
 	Schedule string `json:"schedule"`
 	Zone     string `json:"tz"`
+
+	Methods      string `json:"methods"` // POST: other pings are ignored
+	ManualResume bool   `json:"manual_resume"`
+
+	// Keywords decide what a ping means, if they are searched in its body, or in an email.
+	StartWords   string `json:"start_kw"`
+	SuccessWords string `json:"success_kw"`
+	FailureWords string `json:"failure_kw"`
+	InBody       bool   `json:"filter_http_body"`
+	InMail       bool   `json:"filter_body"`
+	InSubject    bool   `json:"filter_subject"`
+	Subject      string `json:"subject"` // older releases have these two instead
+	SubjectFail  string `json:"subject_fail"`
 }
 
 func convertChecks(checks []healthcheck) *imported {
-	found, taken := &imported{apply: applyAll}, map[string]bool{}
+	found, taken := &imported{apply: applyAll, says: checkSays}, map[string]bool{}
 	var periodic, withoutUUID, notified []string
 	for _, c := range checks {
 		job := c.job()
 		for name, n := job.Name, 2; taken[job.Name]; n++ {
 			job.Name = fmt.Sprintf("%s-%d", name, n)
 		}
-		if _, err := job.ToDomain(orrery.ClusterConfig{}); err != nil {
+		domain, err := job.ToDomain(orrery.ClusterConfig{})
+		if err != nil {
 			found.note("check %q is skipped: %v", cmp.Or(c.Name, job.Name), err)
 			found.skipped++
 			continue
@@ -77,6 +92,9 @@ func convertChecks(checks []healthcheck) *imported {
 		found.jobs = append(found.jobs, job)
 		if c.Slug != "" && c.Slug != job.Name {
 			found.note("check %q becomes %s: change its slug in the URLs that ping it", c.Name, job.Name)
+		}
+		for _, text := range c.differences(domain) {
+			found.note("check %q: %s", cmp.Or(c.Name, job.Name), text)
 		}
 		if c.Schedule == "" {
 			periodic = append(periodic, job.Name)
@@ -89,7 +107,7 @@ func convertChecks(checks []healthcheck) *imported {
 		}
 	}
 	if len(periodic) > 0 {
-		found.note("one ping in each period is expected of %s: with their real schedules, a missed run is noticed sooner", joinFirst(periodic))
+		found.note("a silence of %s is noticed after once to twice their period plus grace time: with their real schedules, it is noticed sooner", joinFirst(periodic))
 	}
 	if len(withoutUUID) > 0 {
 		found.note("no UUID is known for %s: to keep such URLs working, list the checks with a read-write API key", joinFirst(withoutUUID))
@@ -102,7 +120,7 @@ func convertChecks(checks []healthcheck) *imported {
 
 // job converts a check. The check's single grace time limits both the wait for a start and the run.
 func (c healthcheck) job() api.Job {
-	grace, period := time.Duration(c.Grace)*time.Second, time.Duration(c.Timeout)*time.Second
+	grace := time.Duration(c.Grace) * time.Second
 	job := api.Job{
 		Name: cmp.Or(c.Slug, crontab.Sanitize(strings.ToLower(c.Name))), Description: c.Desc, Disabled: c.Status == "paused",
 		Schedule: c.Schedule, Timezone: c.Zone, Executor: orrery.ExecutorElsewhere, StartDeadline: api.Duration(grace), Deadline: api.Duration(grace),
@@ -111,7 +129,8 @@ func (c healthcheck) job() api.Job {
 		job.DisplayName = c.Name
 	}
 	if c.Schedule == "" && c.Timeout != 0 {
-		job.Schedule, job.StartDeadline = "@every "+text.FormatDuration(period), api.Duration(period)
+		silence := time.Duration(c.Timeout)*time.Second + grace // any shorter interval may have no ping, although the check is up
+		job.Schedule, job.StartDeadline = "@every "+text.FormatDuration(silence), api.Duration(silence)
 	}
 	if c.Tags != "" {
 		job.Metadata = map[string]string{"tags": c.Tags}
@@ -120,4 +139,45 @@ func (c healthcheck) job() api.Job {
 		job.ExecutorConfig = map[string]string{"uuid": cmp.Or(c.UUID, path.Base(c.URL))}
 	}
 	return job
+}
+
+// checkSays lists what a check can say.
+var checkSays = strings.Fields("displayname timezone schedule disabled metadata.tags executor start_deadline deadline")
+
+// differences returns what the check does and its job does not.
+func (c healthcheck) differences(job orrery.Job) (all []string) {
+	note := func(differs bool, format string, args ...any) {
+		if differs {
+			all = append(all, fmt.Sprintf(format, args...))
+		}
+	}
+	words := strings.Join(distinct([]string{c.StartWords, c.SuccessWords, c.FailureWords}), ",")
+	note(c.InBody, "its keywords %q are not searched, so a ping is a success whatever its body says: end the URL with the exit code, /fail or /start", words)
+	note(c.InMail || c.InSubject || c.Subject+c.SubjectFail != "", "it filters emails, and pings by email are not supported: send them by HTTP, with the exit code at the end of the URL")
+	note(c.Methods == http.MethodPost, "it ignores all but POST, whereas here GET and HEAD count too: keep its URL away from link previews and mail scanners")
+	note(c.Status == "paused" && !c.ManualResume, "a ping ends its pause, but not here: run orrery job enable %s", job.Name)
+	note(c.Status == "new", "it was never pinged, so Healthchecks does not alert; here it is missed until its pings begin")
+	if gap := shortestGap(job); c.Schedule != "" && gap < job.StartDeadline {
+		note(true, "its grace time is %s, but a ping is missed at the next due time, after as little as %s: if its runs can be later, give it a longer @every as its schedule",
+			text.FormatDuration(job.StartDeadline), text.FormatDuration(gap))
+	}
+	return all
+}
+
+// shortestGap returns the least time between two of the next due times of a valid job, or its StartDeadline if that is less.
+func shortestGap(job orrery.Job) time.Duration {
+	const dueTimes = 100 // more than an hour can have
+	gap, now := job.StartDeadline, time.Now()
+	s, err := orrery.ParseSchedule(job.ScheduleSpec(orrery.ClusterConfig{}, now))
+	if err != nil {
+		return gap
+	}
+	for due, n := s.Next(now), 0; n < dueTimes && !due.IsZero(); n++ {
+		next := s.Next(due)
+		if !next.IsZero() {
+			gap = min(gap, next.Sub(due))
+		}
+		due = next
+	}
+	return gap
 }

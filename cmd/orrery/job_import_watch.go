@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 )
 
 // watchedCrontab is a crontab that stays with cron.
@@ -46,6 +48,9 @@ func (i *imported) writeWatched(o crontabOptions) error {
 	if !crontab.IsOrrery(program) {
 		return fmt.Errorf("%s: the name of this program must start with orrery, or later imports would take it for a shell", program)
 	}
+	if err := i.checkUsers(program); err != nil {
+		return err
+	}
 	sources := map[string]string{}
 	for _, c := range i.watched {
 		target := filepath.Join(o.watch, watchedName(c.file))
@@ -73,6 +78,22 @@ func (i *imported) writeWatched(o crontabOptions) error {
 	}
 	if len(i.watched) > 0 {
 		i.note("apply the jobs, then install these crontabs: they need %s to run any command", program)
+	}
+	return nil
+}
+
+// checkUsers fails if the user of a line cannot run program, as cron would then run nothing of that line.
+func (i *imported) checkUsers(program string) error {
+	checked := map[string]bool{"": true, ownerOf("-"): true} // the current user is running it
+	for _, c := range i.watched {
+		for _, e := range c.entries {
+			name := cmp.Or(e.User, ownerOf(c.file))
+			if !checked[name] && !platform.CanRun(name, program) {
+				return usagef("%s:%d: user %s may not run %s, so cron would fail this line: install it where all users may, such as /usr/local/bin, and import with that copy",
+					displayName(c.file), e.Line, name, program)
+			}
+			checked[name] = true
+		}
 	}
 	return nil
 }

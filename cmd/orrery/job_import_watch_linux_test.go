@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
@@ -19,8 +20,8 @@ import (
 const examplePing = "https://orrery.example.com/ping/KEY"
 
 func TestWatchWritesCrontabsThatKeepTheirNames(t *testing.T) {
-	dir := t.TempDir()
-	for name, text := range map[string]string{"cron.d/shop": "0 3 * * * root backup\n", "crontabs/ann": "@daily backup", "other/shop": "@daily x\n", "shop": "@daily y\n"} {
+	dir, me := t.TempDir(), ownerOf("-")
+	for name, text := range map[string]string{"cron.d/shop": "0 3 * * * root backup\n", "crontabs/" + me: "@daily backup", "other/shop": "@daily x\n", "shop": "@daily y\n"} {
 		_ = os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700)
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -32,8 +33,8 @@ func TestWatchWritesCrontabsThatKeepTheirNames(t *testing.T) {
 		code int
 		want string
 	}{
-		{"cron.d crontabs --prefix db1- --watch new --ping " + examplePing, exitOK, `(?s)name: db1-shop-backup.*executor: elsewhere.*name: db1-backup.*ann: its last line had no line end`},
-		{"new/cron.d new/crontabs --job db1-backup", exitOK, `^name: db1-backup\n(?:[^-].*\n)*  su: ann\n`},
+		{"cron.d crontabs --prefix db1- --watch new --ping " + examplePing, exitOK, `(?s)name: db1-shop-backup.*executor: elsewhere.*name: db1-backup.*` + me + `: its last line had no line end`},
+		{"new/cron.d new/crontabs --job db1-backup", exitOK, `^name: db1-backup\n(?:[^-].*\n)*  su: ` + me + `\n`},
 		{"new/cron.d --job backup", exitNotFound, "expected one of db1-shop-backup"},
 		{"shop --watch . --ping " + examplePing, exitUsage, "would overwrite shop"},
 		{"shop other/shop --watch new --ping " + examplePing, exitUsage, "would both be written to new/shop"},
@@ -46,8 +47,35 @@ func TestWatchWritesCrontabsThatKeepTheirNames(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %d and %s:\n%s%s", tt.args, code, tt.code, tt.want, stdout, stderr)
 		}
 	}
-	if info, err := os.Stat("new/crontabs/ann"); err != nil || info.Mode() != 0o600 {
+	if info, err := os.Stat("new/crontabs/" + me); err != nil || info.Mode() != 0o600 {
 		t.Errorf("the copy of a private crontab: %v, %v", info, err)
+	}
+}
+
+func TestWatchNeedsAProgramThatEachUserCanRun(t *testing.T) {
+	dir, err := os.MkdirTemp("/tmp", "orrery") // the folders of a test are private
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	program := filepath.Join(dir, "orrery")
+	if err := os.WriteFile(program, nil, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		folder, program os.FileMode
+		file, user      string
+		refused         bool
+	}{
+		{0o700, 0o755, "cron.d/x", "root", false}, {0o700, 0o755, "cron.d/x", "nobody", true}, {0o755, 0o744, "cron.d/x", "nobody", true},
+		{0o711, 0o755, "cron.d/x", "nobody", false}, {0o700, 0o755, "-", "", false},
+		{0o750, 0o755, "crontabs/not-known-here", "", true}, {0o755, 0o755, "crontabs/not-known-here", "", false},
+	} {
+		_, _ = os.Chmod(dir, tt.folder), os.Chmod(program, tt.program)
+		found := imported{watched: []watchedCrontab{{file: tt.file, entries: []crontab.Entry{{Line: 3, User: tt.user}}}}}
+		if err := found.checkUsers(program); (err != nil) != tt.refused || err != nil && !strings.HasPrefix(err.Error(), tt.file+":3: user ") {
+			t.Errorf("%+v: %v", tt, err)
+		}
 	}
 }
 

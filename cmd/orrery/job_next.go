@@ -187,7 +187,8 @@ func jobValidateCommand() *cobra.Command {
 		Use:   "validate -f FILE",
 		Short: "Check definitions without a cluster, and show when the jobs would run",
 		Long: "Check definitions without a cluster, and show when the jobs would run. To also check that the jobs\n" +
-			"they refer to exist and that a member offers their executor, use `job plan`.",
+			"they refer to exist, that a member offers their executor and that the keys of their calls can verify,\n" +
+			"use `job plan`.",
 		Args: noArgs("did you mean -f %s?"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			all, err := readDefinitions(cmd.InOrStdin(), files)

@@ -40,6 +40,7 @@ type logsFlags struct {
 	since  time.Duration
 	tail   int // lines; negative: all
 	times  bool
+	ids    bool
 }
 
 func logsCommand() *cobra.Command {
@@ -62,11 +63,13 @@ func logsCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVarP(&l.follow, "follow", "f", false, "follow new output until interrupted")
 	f.StringArrayVar(&l.jobs, "job", nil, "show only this job, or jobs that match this pattern; repeatable")
+	_ = f.MarkHidden("job") // the released spelling of JOB
 	sinceFlag(f, &l.since, "show only executions created")
 	f.BoolVar(&l.failed, "failed", false, "show only executions that failed or were lost; with -f, as soon as they do")
 	f.IntVarP(&l.tail, "tail", "n", -1, "number of existing lines to show, from the end; -1 shows all, and -f changes the default to 10")
 	f.BoolVarP(&l.times, "timestamps", "t", false, "show when each line was written")
-	_ = cmd.RegisterFlagCompletionFunc("job", completeNames(jobNames))
+	f.BoolVar(&l.ids, "ids", false, "show the ID of each line's execution after the job")
+	scopeFlag(cmd, "show only the jobs of this scope")
 	return cmd
 }
 
@@ -430,6 +433,9 @@ func (f *follower) show(x api.Execution, attempt int, tail bool) (err error) {
 		name += "@" + x.NodeName
 	}
 	w := f.lines.of(name)
+	if f.ids {
+		w.id = x.ID
+	}
 	if !f.logsFlags.follow {
 		err = f.client.Records(ctx, x.JobName, x.ID, attempt, from, w.write)
 	} else if after, failed := f.client.Position(ctx, x.JobName, x.ID, attempt, from); failed != nil {
@@ -472,6 +478,7 @@ func newLineMerger(to io.Writer) *lineMerger {
 type lineWriter struct {
 	*lineMerger
 	name    string
+	id      string            // of the execution; "": not shown
 	partial map[string][]byte // the incomplete line of each stream
 	at      map[string]time.Time
 }
@@ -515,11 +522,11 @@ func (w *lineWriter) close() {
 func (w *lineWriter) flush(stream string) {
 	text := w.partial[stream]
 	w.partial[stream] = nil
-	w.line(w.name, w.at[stream], text)
+	w.line(w.name, w.id, w.at[stream], text)
 }
 
 // line prints a complete line. It can be called concurrently.
-func (l *lineMerger) line(name string, at time.Time, text []byte) {
+func (l *lineMerger) line(name, id string, at time.Time, text []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var line bytes.Buffer
@@ -528,6 +535,7 @@ func (l *lineMerger) line(name string, at time.Time, text []byte) {
 		_, _ = io.WriteString(h, name)
 		fmt.Fprintf(&line, "\x1b[%dm", nameColours[h.Sum32()%uint32(len(nameColours))])
 	}
+	name = strings.TrimSpace(name + " " + id) // the colour stays that of the job
 	line.WriteString(name)
 	if l.terminal {
 		l.width = min(maxNameWidth, max(l.width, utf8.RuneCountInString(name)))

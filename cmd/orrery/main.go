@@ -86,7 +86,10 @@ func rootCommand() *cobra.Command {
 	}
 	root.Version = release()
 	root.SetVersionTemplate(versionLine())
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 120 "))
+	root.SetUsageTemplate(strings.NewReplacer(
+		".FlagUsages ", ".FlagUsagesWrapped 120 ",
+		"gt (len .Aliases) 0", "false", // the help shows one spelling
+	).Replace(root.UsageTemplate()))
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if given := cmd.Flags().Args(); cmd.HasSubCommands() && len(given) > 0 { // a flag of a misspelled command
 			return requireSubcommand(cmd, given)
@@ -99,7 +102,7 @@ func rootCommand() *cobra.Command {
 		}
 		return pflag.NormalizedName(name)
 	})
-	root.AddCommand(commands()...)
+	addCommands(root)
 	return root
 }
 

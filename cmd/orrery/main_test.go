@@ -146,7 +146,11 @@ func (f *fakeAgent) note(r *http.Request) (refuses bool) {
 }
 
 // hide masks the output that varies between runs.
-func (f *fakeAgent) hide(text string) string { return strings.ReplaceAll(text, f.server.URL, "ADDR") }
+func (f *fakeAgent) hide(text string) string {
+	return daysFromThisYear.ReplaceAllString(strings.ReplaceAll(text, f.server.URL, "ADDR"), "N in YEAR, …")
+}
+
+var daysFromThisYear = regexp.MustCompile(`\d+ in \d{4}, \d+ in \d{4}, \d+ in \d{4}`)
 
 var noon = time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
 

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -41,7 +40,7 @@ func mcpCommand() *cobra.Command {
 			if listen != "" {
 				return a.listen(cmd, listen)
 			}
-			err := a.server().Run(cmd.Context(), &mcp.IOTransport{Reader: io.NopCloser(cmd.InOrStdin()), Writer: openWriter{cmd.OutOrStdout()}})
+			err := a.server().Run(cmd.Context(), &stdio{in: cmd.InOrStdin(), out: cmd.OutOrStdout()})
 			if cmd.Context().Err() != nil {
 				return nil
 			}
@@ -52,11 +51,6 @@ func mcpCommand() *cobra.Command {
 	cmd.Flags().StringVar(&listen, "listen", "", "serve /mcp at this host:port instead; each caller sends its own API token")
 	return cmd
 }
-
-// openWriter is a writer that stays open.
-type openWriter struct{ io.Writer }
-
-func (openWriter) Close() error { return nil }
 
 // assistant serves the tools.
 type assistant struct {

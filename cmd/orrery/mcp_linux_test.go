@@ -109,6 +109,48 @@ func TestAnAssistantReadsButChangesNothing_long(t *testing.T) {
 	g.pipe("", "rehearse --remote --seeds 3", exitUsage, "--seeds cannot be combined")
 }
 
+func TestAnAssistantSendsBackWhatItRead_long(t *testing.T) {
+	g := newGuarded(t)
+	g.apply(`
+- {name: dump, schedule: "0 3 * * *", command: "pg_dump -d shop --password=hunter2 | gzip >/srv/shop.gz"}
+- {name: feed, schedule: "0 3 * * *", executor: shell, executor_config: {command: "mysql -phunter2", env: {KEY: hunter2}, payload: aHVudGVyMg==}}
+- {name: call, schedule: "0 3 * * *", executor: http, executor_config: {url: "http://ann:hunter2@127.0.0.1:1/x?key=hunter2", method: POST, body: hunter2, headers: {Authorization: hunter2}}}
+- {name: told, schedule: "0 3 * * *", command: date, metadata: {password: hunter2}, notify: {after: {url: "http://127.0.0.1:1/?token=hunter2", payload: hunter2}}}
+- {name: box, schedule: "0 3 * * *", executor: docker, executor_config: {image: tools, args: [--password, hunter2]}}`)
+	c := converse(t, &mcp.CommandTransport{Command: exec.Command(g.program, "mcp", "--addr", g.url, "--token", "admin")})
+	for _, name := range strings.Fields("dump feed call told box") {
+		read := c.ask("job", arguments{"job": name}, "redacted")
+		c.ask("plan", arguments{"definitions": read}, "unchanged: 1 definition")
+		later := strings.Replace(read, "0 3", "0 4", 1)
+		c.ask("plan", arguments{"definitions": later}, `update +`+name+` +schedule `, "orrery job export")
+		c.ask("rehearse", arguments{"definitions": later}, "^before: .*\nafter: ")
+		c.ask("plan", arguments{"definitions": strings.Replace(read, "0 3", "0 25", 1)}, "^error: .*schedule")
+		g.pipe(later, "job plan -f -", exitUsage, "instead of a secret")
+		g.pipe(later, "job apply -f -", exitUsage, "instead of a secret")
+	}
+}
+
+func TestAMalformedLineDoesNotEndTheSession(t *testing.T) {
+	in, send := io.Pipe()
+	answers, out := io.Pipe()
+	code := make(chan int)
+	go func() { code <- execute(t.Context(), []string{"mcp"}, in, out, io.Discard) }()
+	lines := bufio.NewReader(answers)
+	for _, step := range [][2]string{
+		{"hello", "-32700"}, {`{"jsonrpc": "2.0", "id": 1`, "-32700"}, {"{} {}", "-32700"}, {strings.Repeat(" ", maxMessage) + "{}", "-32700"},
+		{`{"id": 1}`, "-32600"}, {"[]", "-32600"}, {"42", "-32600"},
+		{"\r\n" + `{"jsonrpc": "2.0", "id": 7, "method": "ping"} `, `"id":7,"result"`},
+	} {
+		fmt.Fprintln(send, step[0])
+		if answer, err := lines.ReadString('\n'); !strings.Contains(answer, step[1]) {
+			t.Fatalf("%.50s: %s, %v", step[0], answer, err)
+		}
+	}
+	if send.Close(); <-code != exitOK {
+		t.Error("it fails at the end of its input")
+	}
+}
+
 // listenForAssistants runs orrery mcp --listen and returns its URL.
 func listenForAssistants(t *testing.T, cluster string) *url.URL {
 	ctx, cancel := context.WithCancel(t.Context())

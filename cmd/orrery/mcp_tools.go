@@ -15,6 +15,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/spf13/pflag"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 )
@@ -103,7 +104,11 @@ func (t tool) call(ctx context.Context, to client.Config, input map[string]any) 
 	text = out.text(t.narrow)
 	if t.name == "plan" && code == exitFailed {
 		apply := append([]string{"orrery", "job", "apply", "-f", "jobs.yml"}, flags...)
-		text += "\nNothing was changed. To make these changes, the user can save the definitions as jobs.yml and run: " + shellquote.Join(apply...) + "\n"
+		save := "save the definitions as jobs.yml"
+		if strings.Contains(definitions, orrery.Redacted) {
+			save = "write the jobs to jobs.yml with orrery job export and the role write, which reveals what is " + orrery.Redacted + " here, make the same edits there,"
+		}
+		text += "\nNothing was changed. To make these changes, the user can " + save + " and run: " + shellquote.Join(apply...) + "\n"
 	}
 	return text, code > exitFailed // exitFailed is an answer, such as an unhealthy cluster
 }

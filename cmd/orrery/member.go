@@ -18,7 +18,7 @@ import (
 )
 
 func memberCommand() *cobra.Command {
-	return group("member", "List, drain and remove members", memberListCommand(), memberDrainCommand(), memberLeaveCommand(), memberJoinCommand(), memberRemoveCommand())
+	return group("member", "List, drain and delete members", memberListCommand(), memberDrainCommand(), memberLeaveCommand(), memberJoinCommand(), memberDeleteCommand())
 }
 
 func memberListCommand() *cobra.Command {
@@ -46,19 +46,10 @@ func joinTags(m map[string]string) string {
 }
 
 func memberLeaveCommand() *cobra.Command {
-	return newLeaveCommand("Make a member leave the cluster and stop")
-}
-
-// leaveCommand is Dkron's name for member leave.
-func leaveCommand() *cobra.Command {
-	return newLeaveCommand("Make a member leave the cluster (same as member leave)")
-}
-
-func newLeaveCommand(short string) *cobra.Command {
 	var now, yes bool
 	cmd := withClient(&cobra.Command{
 		Use:   "leave",
-		Short: short,
+		Short: "Make a member leave the cluster and stop",
 		Long: "Make the member at --addr leave the cluster and stop. It takes no new work, and leaves once its\n" +
 			"running executions have finished. With `stop: wait` in its configuration it waits at most\n" +
 			"stop-timeout; with `stop: end` it stops them immediately.\n\n" +
@@ -128,14 +119,14 @@ func memberDrainCommand() *cobra.Command {
 	return cmd
 }
 
-func memberRemoveCommand() *cobra.Command {
+func memberDeleteCommand() *cobra.Command {
 	return withClient(&cobra.Command{
-		Use:               "remove NAME",
-		Short:             "Remove a failed member that will not come back",
+		Use:               "delete NAME",
+		Short:             "Delete a failed member that will not come back",
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(memberNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		return printOnSuccess(cmd, c.RemoveMember(cmd.Context(), names[0]), "removed "+names[0])
+		return printOnSuccess(cmd, c.RemoveMember(cmd.Context(), names[0]), "deleted "+names[0])
 	})
 }
 
@@ -145,7 +136,7 @@ func memberNames(ctx context.Context, c *client.Client) ([]string, error) {
 }
 
 func raftCommand() *cobra.Command {
-	return group("raft", "Manage the raft servers", raftListCommand(), raftRemoveCommand(), raftTransferCommand(), raftChooseCommand())
+	return group("raft", "Manage the raft servers", raftListCommand(), raftDeleteCommand(), raftTransferCommand(), raftChooseCommand())
 }
 
 func raftListCommand() *cobra.Command {
@@ -165,17 +156,17 @@ func peerTable(peers []api.Peer) printer.Table {
 	return t
 }
 
-func raftRemoveCommand() *cobra.Command {
+func raftDeleteCommand() *cobra.Command {
 	var id string
 	cmd := withClient(&cobra.Command{
-		Use:   "remove-peer",
-		Short: "Remove a permanently lost server from the raft configuration",
+		Use:   "delete-peer",
+		Short: "Delete a permanently lost server from the raft configuration",
 		Args:  noArgs("did you mean --peer-id %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if id == "" {
 			return usagef("--peer-id is required: expected an ID from raft list-peers")
 		}
-		return printOnSuccess(cmd, c.RemovePeer(cmd.Context(), id), "removed "+id)
+		return printOnSuccess(cmd, c.RemovePeer(cmd.Context(), id), "deleted "+id)
 	})
 	cmd.Flags().StringVar(&id, "peer-id", "", "the server's ID, from raft list-peers")
 	return cmd

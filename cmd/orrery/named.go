@@ -5,9 +5,11 @@ package main
 import (
 	"cmp"
 	"context"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/holidays"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 // namedKind is a kind of definition beside jobs: calendars, pauses, resources or scopes. All kinds have the same commands.
@@ -28,11 +31,16 @@ var (
 	calendarKind = namedKind{api.KindCalendar, usedTable("DATES")}
 	resourceKind = namedKind{api.KindResource, usedTable("USE")}
 	pauseKind    = namedKind{api.KindPause, pauseTable}
+	scopeKind    = namedKind{api.KindScope, scopeTable}
 )
 
 func (k namedKind) commands() []*cobra.Command {
 	list := func(c *client.Client, ctx context.Context) ([]api.NamedView, error) { return c.ListNamed(ctx, k.name) }
-	return []*cobra.Command{listCommand("list", "List "+k.name+"s", true, list, k.table), k.getCommand(), k.versionsCommand(), k.deleteCommand()}
+	all := listCommand("list", "List "+k.name+"s", true, list, k.table)
+	if k.name != api.KindScope {
+		scopeFlag(all, "list only those that apply to this scope")
+	}
+	return []*cobra.Command{all, k.getCommand(), k.versionsCommand(), k.deleteCommand()}
 }
 
 func (k namedKind) names(ctx context.Context, c *client.Client) ([]string, error) {
@@ -87,7 +95,7 @@ func (k namedKind) versionsCommand() *cobra.Command {
 }
 
 func (k namedKind) deleteCommand() *cobra.Command {
-	return deleteCommand(&cobra.Command{Short: "Delete " + k.name + "s and their versions", ValidArgsFunction: completeNames(k.names)},
+	return deleteCommand(&cobra.Command{Short: "Delete " + k.name + "s and their versions", ValidArgsFunction: completeNames(k.names)}, allVersions,
 		func(c *client.Client, ctx context.Context, name string) (api.NamedView, error) {
 			return c.DeleteNamed(ctx, k.name, name)
 		})
@@ -124,37 +132,59 @@ func usedTable(summary string) func([]api.NamedView) printer.Table {
 }
 
 func calendarImportCommand() *cobra.Command {
-	var name, region string
+	var name string
+	var o holidays.Options
 	cmd := importer(&cobra.Command{
 		Use:   "import FILE…",
 		Short: "Convert holiday files to a calendar",
-		Long: "Convert holiday files to one calendar. FILE is iCalendar (.ics), as Google and Outlook export it, or JSON\n" +
-			"as from Nager.Date, or - for stdin. The definition goes to stdout; events that were left out go to stderr.",
+		Long: "Convert holiday files to one calendar. FILE is iCalendar (.ics), as Google and Outlook export it, a list\n" +
+			"in JSON or CSV, or - for stdin. The definition goes to stdout. What was left out, and the number of days in\n" +
+			"each year, go to stderr.",
 		Example: "  orrery calendar import holidays.ics --name holidays > holidays.yml\n" +
 			"  orrery calendar import 2027.json 2028.json --name bavaria --region DE-BY --apply",
 		Args: checkArgs(cobra.MinimumNArgs(1)),
 	}, func(cmd *cobra.Command, paths []string) (*imported, error) {
 		var files []holidays.File
 		for _, path := range paths {
-			data, err := readAll(cmd.InOrStdin(), path, maxDefinitions)
+			data, err := readHolidays(cmd.InOrStdin(), path)
 			if err != nil {
 				return nil, err
 			}
 			files = append(files, holidays.File{Name: displayName(path), Data: data})
 		}
-		calendar, notes, err := holidays.Read(files, region)
+		o.Today = orrery.DateOf(time.Now(), time.UTC)
+		calendar, notes, err := holidays.Read(files, o)
 		if err != nil {
-			return nil, err
+			return &imported{notes: notes}, err
 		}
 		if calendar.Name = cmp.Or(name, calendar.Name); calendar.Name == "" {
 			return nil, usagef("--name is required, because the files do not name the calendar")
 		}
+		if err := calendar.Validate(); err != nil {
+			return nil, err
+		}
+		notes = append(notes, holidays.Summary(calendar, o.Today))
 		named := []api.Named{{Calendar: calendar.Name, Description: calendar.Description, Dates: calendar.Dates}}
 		return &imported{named: named, notes: notes, apply: func(cmd *cobra.Command, c *client.Client, _ []api.Job) error {
+			stored, err := c.Named(cmd.Context(), api.KindCalendar, calendar.Name)
+			if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+				return err
+			}
+			named[0].Scope, named[0].Description = stored.Definition.Scope, cmp.Or(stored.Definition.Description, calendar.Description)
 			return applyJobs(cmd, c, outputFlags{format: "table"}, api.Declaration{Jobs: []api.Job{}, Named: named})
-		}}, calendar.Validate()
+		}}, nil
 	})
 	cmd.Flags().StringVar(&name, "name", "", "name of the calendar (default: taken from the files)")
-	cmd.Flags().StringVar(&region, "region", "", "include the holidays of this region, such as DE-BY; for JSON files")
+	cmd.Flags().StringVar(&o.Region, "region", "", "include the holidays of this region, such as DE-BY or scotland; for JSON and CSV")
+	cmd.Flags().StringArrayVar(&o.Only, "only", nil, "keep only holidays whose title or category contains this text, even if they look like working days; repeatable")
+	cmd.Flags().StringArrayVar(&o.Except, "except", nil, "leave out holidays whose title or category contains this text; repeatable")
 	return cmd
+}
+
+// readHolidays is readAll without the decoding, as package holidays knows more encodings.
+func readHolidays(stdin io.Reader, path string) ([]byte, error) {
+	if path == "-" {
+		return text.ReadRaw(stdin, displayName(path), maxDefinitions)
+	}
+	return text.ReadFileRaw(path, maxDefinitions)
 }

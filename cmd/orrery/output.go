@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"time"
 
@@ -29,7 +30,7 @@ type outputFlags struct {
 // addFlags adds --output, and also --watch if the result can change.
 func (s *outputFlags) addFlags(cmd *cobra.Command, changes bool) {
 	cmd.Flags().StringVarP(&s.format, "output", "o", "table", "output format: table, json or yaml")
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json", "yaml"}, cobra.ShellCompDirectiveNoFileComp))
+	completeFlag(cmd, "output", "table", "json", "yaml")
 	if changes {
 		cmd.Flags().BoolVarP(&s.watch, "watch", "w", false, "refresh the output until interrupted")
 		cmd.Flags().DurationVar(&s.every, "every", 2*time.Second, "refresh interval of --watch")
@@ -79,6 +80,9 @@ func listCommand[T any](use, short string, changes bool, fetch func(*client.Clie
 }
 
 func writeAs[T any](w io.Writer, format string, value T, tabulate func(T) printer.Table) error {
+	if v := reflect.ValueOf(&value).Elem(); v.Kind() == reflect.Slice && v.IsNil() {
+		v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // not null
+	}
 	switch format {
 	case "json":
 		return writeJSON(w, value)

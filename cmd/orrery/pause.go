@@ -19,17 +19,19 @@ import (
 )
 
 func pauseCommand() *cobra.Command {
-	var writes, status bool
+	var writes, status, yes bool
 	var s outputFlags
 	cmd := withClient(&cobra.Command{
 		Use:   "pause",
 		Short: "Pause scheduling, or plan maintenance windows",
 		Long: "Pause scheduling in the whole cluster until `orrery resume`. Running executions finish, and jobs can\n" +
 			"still be run manually. Each job's misfire policy decides what happens to the due times it missed.\n" +
+			"On a terminal, it asks first.\n\n" +
 			"For a pause that ends by itself, repeats, or covers only some jobs or members, use `pause set`.\n\n" +
 			"With --writes, scheduling continues, but jobs cannot be created or changed. They can still be deleted,\n" +
 			"enabled, disabled and run manually.",
-		Args: noArgs("this pauses all jobs; to pause one, use orrery job disable %s; for named pauses, see orrery pause --help"),
+		Example: "  orrery pause\n  orrery pause --status",
+		Args:    noArgs("this pauses all jobs; to pause one, use orrery job disable %s; for named pauses, see orrery pause --help"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		switch {
 		case status:
@@ -38,17 +40,21 @@ func pauseCommand() *cobra.Command {
 		case writes:
 			return printOnSuccess(cmd, c.PauseWrites(cmd.Context(), true), "creating and changing jobs is paused: run orrery resume --writes to continue")
 		}
+		if err := confirm(cmd, yes, "This stops all jobs of all teams until orrery resume; orrery pause set pauses only some.\nPause the whole cluster?"); err != nil {
+			return err
+		}
 		return printOnSuccess(cmd, c.PauseSchedule(cmd.Context(), true), "the schedule is paused: run orrery resume to continue")
 	})
 	cmd.Flags().BoolVar(&writes, "writes", false, "pause changes to jobs instead of the schedule")
 	cmd.Flags().BoolVar(&status, "status", false, "show what is paused, and change nothing")
+	yesFlag(cmd, &yes)
 	s.addFlags(cmd, false)
 	cmd.AddCommand(append(pauseKind.commands(), pauseSetCommand())...)
 	return cmd
 }
 
 func pausedTable(p client.Pauses) printer.Table {
-	word := map[bool]string{true: "paused", false: "active"}
+	word := map[bool]string{true: "paused", false: "not paused"} // in pause list, active means paused
 	t := printer.Table{Columns: []string{"SCHEDULE", "JOB WRITES"}}
 	t.Add(word[p.Schedule], word[p.Writes])
 	return t
@@ -79,11 +85,18 @@ func printActivePauses(cmd *cobra.Command, c *client.Client) {
 // printPause prints the window of a pause, if there is one, and how to end it.
 func printPause(to io.Writer, w *api.Window) {
 	if w != nil {
-		fmt.Fprintln(to, printer.Plain(describeWindow(*w)+": run orrery resume "+w.Pause+" to end it"))
+		undo := map[bool]string{true: "undo that", false: "end it"}[w.Cause == api.PauseBySkip]
+		fmt.Fprintln(to, printer.Plain(describeWindow(*w)+": run orrery resume "+w.Pause+" to "+undo))
 	}
 }
 
 func describeWindow(w api.Window) string {
+	switch {
+	case w.Cause == api.PauseBySkip && w.Last.After(w.From):
+		return fmt.Sprintf("%s skips its runs from %s to %s", w.Job, printer.Time(w.From), printer.Time(w.Last))
+	case w.Cause == api.PauseBySkip:
+		return fmt.Sprintf("%s skips its run of %s", w.Job, printer.Time(w.From))
+	}
 	text := w.Pause + " pauses " + w.Whom
 	if !w.Active {
 		text += " from " + printer.Time(w.From)
@@ -132,7 +145,7 @@ func pauseSetCommand() *cobra.Command {
 	f.StringVar(&p.Description, "description", "", "the reason for the pause")
 	f.BoolVar(&dryRun, "dry-run", false, "show what it would hold back, and change nothing")
 	missedFlag(cmd, &p.Missed, "each job's misfire policy")
-	_ = cmd.RegisterFlagCompletionFunc("jobs", completeNames(jobNames))
+	_ = cmd.RegisterFlagCompletionFunc("jobs", completeList(completeNames(jobNames)))
 	return cmd
 }
 
@@ -153,7 +166,7 @@ var missedChoices = []string{"skip", "once", "all"}
 
 func missedFlag(cmd *cobra.Command, missed *string, byDefault string) {
 	cmd.Flags().StringVar(missed, "missed", "", "which missed due times run afterwards: skip (none), once (the latest) or all (default: "+byDefault+")")
-	_ = cmd.RegisterFlagCompletionFunc("missed", cobra.FixedCompletions(missedChoices, cobra.ShellCompDirectiveNoFileComp))
+	completeFlag(cmd, "missed", missedChoices...)
 }
 
 func resumeCommand() *cobra.Command {
@@ -243,15 +256,22 @@ func resume(cmd *cobra.Command, c *client.Client, name, missed string) error {
 // heldTable lists the due times that a pause holds back. It is empty if there are none.
 func heldTable(h api.Held) (t printer.Table) {
 	for _, j := range h.Jobs {
-		t.Columns = []string{"JOB", "MISSED", "FIRST", "LAST", "POLICY", "WILL RUN", "TOO OLD"}
-		t.Add(j.Job, j.Due, j.First, j.Last, j.Missed, j.Runs, orDash(j.Lost))
+		t.Columns = []string{"JOB", "MISSED", "FIRST", "LAST", "POLICY", "WILL RUN", "TOO OLD", "STILL PAUSED BY"}
+		t.Add(j.Job, j.Due, j.First, j.Last, j.Missed, j.Runs, orDash(j.Lost), orDash(j.PausedBy))
 	}
-	return t.WithoutEmpty("TOO OLD")
+	return t.WithoutEmpty("TOO OLD", "STILL PAUSED BY")
 }
 
 func printHeldSummary(w io.Writer, h api.Held) {
 	if h.Due > 0 {
 		fmt.Fprintf(w, "%s of %s in the pause; %d will run when it ends\n", printer.Plural(h.Due, "due time"), printer.Plural(h.AllJobs, "job"), h.Runs)
+	}
+	if h.StillHeld > 0 {
+		by := "another pause"
+		if h.SchedulePaused {
+			by = "the pause of the whole schedule"
+		}
+		fmt.Fprintf(w, "%s still holds %d of them: what runs of those is decided when it ends\n", by, h.StillHeld)
 	}
 	if h.Lost > 0 {
 		fmt.Fprintf(w, "warning: %s will be skipped as too old: raise the jobs' misfire_window to keep them\n", printer.Plural(h.Lost, "run"))

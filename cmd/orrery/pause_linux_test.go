@@ -53,7 +53,7 @@ func TestSkipAndDisableUntilAreUndoneByResume_long(t *testing.T) {
 	undo := regexp.MustCompile(`orrery (resume \S+)`)
 	for command, skipped := range map[string]int{"job skip daily": 1, "job disable daily --until " + date(3) + "T00:00": 2} {
 		said := s.do(command, undo.String())
-		s.do("job list", "paused")
+		s.do("job list", `daily .* shell +- .* skips the next run|paused .* disable-daily`)
 		if next := s.do("job next daily -n 4"); strings.Count(next, "skipped") != skipped {
 			t.Errorf("after %s, want %d skipped:\n%s", command, skipped, next)
 		}

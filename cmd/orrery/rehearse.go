@@ -23,6 +23,7 @@ import (
 
 // rehearseFlags has the flags of rehearse.
 type rehearseFlags struct {
+	scope   string
 	source  sourceFlags
 	changes changeFlags
 	day     string
@@ -62,7 +63,7 @@ func rehearseCommand() *cobra.Command {
 	}
 	r.addFlags(cmd)
 	cmd.Flags().StringVarP(&format, "output", "o", "table", "output format: table, json, yaml, svg or html")
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(rehearseFormats, cobra.ShellCompDirectiveNoFileComp))
+	completeFlag(cmd, "output", rehearseFormats...)
 	return cmd
 }
 
@@ -72,6 +73,7 @@ func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
 	r.changes.addFlags(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&r.remote, "remote", false, "let the member rehearse, up to 7d, so that a token that can only read is enough")
+	f.StringVar(&r.scope, "scope", "", "report only the jobs of this scope; the others still take slots and resources")
 	f.BoolVar(&r.suggesting, "suggest", false, "print definitions with better start times for jobs that may be moved")
 	f.StringArrayVar(&r.moves, "move", nil, "with --suggest: how much later jobs may start, such as 'backup-*=1h'; repeatable (default: orrery/move in their metadata)")
 	f.BoolVar(&r.source.check, "check", false, "rehearse a past day, and list the runs that differed from the forecast")
@@ -104,6 +106,8 @@ func (r *rehearseFlags) run(cmd *cobra.Command, format string) error {
 		return usagef("--agree needs --check or --score")
 	case r.agree < 0 || r.agree > 100:
 		return usagef("--agree %g: expected 0 to 100 percent", r.agree)
+	case r.scope != "" && (r.source.past() || r.suggesting):
+		return usagef("--scope cannot be combined with --check, --score or --suggest")
 	case len(r.moves) > 0 && !r.suggesting:
 		return usagef("--move needs --suggest")
 	case r.suggesting && r.changes.any():
@@ -199,6 +203,9 @@ func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err er
 	if err := assumeDurations(day.Jobs, r.source.takes); err != nil && !r.changes.any() && !r.source.past() { // the pattern may be for new jobs
 		return day, err
 	}
+	if err := reportOnly(r.scope, day.Jobs); err != nil {
+		return day, err
+	}
 	if r.suggesting {
 		if err := setMoves(day.Jobs, r.moves); err != nil {
 			return day, err
@@ -220,6 +227,21 @@ func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err er
 		return day, usagef("%s: %s has not passed yet", r.source.pastFlag(), day.From.Format("2006-01-02 15:04"))
 	}
 	return day, nil
+}
+
+// reportOnly makes the jobs of other scopes mere load. "" keeps all in the report.
+func reportOnly(scope string, jobs []rehearse.Job) error {
+	if scope == "" {
+		return nil
+	}
+	scopes := namesOf(jobs, func(j rehearse.Job) string { return j.Scope() })
+	if !slices.Contains(scopes, scope) {
+		return orrery.Errorf(orrery.NotFound, "no job has the scope %q%s", scope, didYouMean(scope, scopes))
+	}
+	for i := range jobs {
+		jobs[i].Load = scopes[i] != scope
+	}
+	return nil
 }
 
 // startOf returns the start of the rehearsal, in the time zone of now.

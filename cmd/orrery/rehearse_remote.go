@@ -19,7 +19,7 @@ import (
 )
 
 // localOnly lists the flags of rehearse that a member does not support.
-var localOnly = strings.Fields("agree backfill check crontab file late members move output recording score seeds snapshot suggest takes")
+var localOnly = strings.Fields("agree backfill check crontab file late members move output recording scope score seeds snapshot suggest takes")
 
 // runRemote has a member rehearse the day. This needs only the scope read, whereas the snapshot for a local rehearsal
 // needs admin.

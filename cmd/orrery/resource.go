@@ -3,8 +3,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -22,10 +24,11 @@ func resourceCommand() *cobra.Command {
 }
 
 func resourceSetCommand() *cobra.Command {
-	return withClient(&cobra.Command{
+	var scope string
+	cmd := withClient(&cobra.Command{
 		Use:               "set NAME CAPACITY",
 		Short:             "Create a resource, or change its capacity",
-		Long:              "Create a resource, or change its capacity. A capacity of 1 is a lock, and 0 holds back all jobs that use it.",
+		Long:              "Create a resource, or change its capacity. A capacity of 1 is a lock, and 0 holds back all jobs that use it.\nIt warns if no job uses the resource.",
 		Args:              checkArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: completeFirst(resourceKind.names),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
@@ -34,8 +37,28 @@ func resourceSetCommand() *cobra.Command {
 			return err
 		}
 		now.Definition.Resource, now.Definition.Capacity = given[0], api.Amount(given[1])
-		return putNamed(cmd, c, outputFlags{format: "table"}, now.Definition, false)
+		now.Definition.Scope = cmp.Or(scope, now.Definition.Scope)
+		if err := putNamed(cmd, c, outputFlags{format: "table"}, now.Definition, false); err != nil {
+			return err
+		}
+		warnIfUnused(cmd, c, given[0], now.Version == 0)
+		return nil
 	})
+	cmd.Flags().StringVar(&scope, "scope", "", "the scope whose jobs alone may use it, or * for all; default: the one it has, or else yours")
+	return cmd
+}
+
+// warnIfUnused warns of a resource that no job uses, as its name may be a typo. This is only a hint, so it ignores errors.
+func warnIfUnused(cmd *cobra.Command, c *client.Client, name string, isNew bool) {
+	all, _ := c.ListNamed(cmd.Context(), api.KindResource)
+	if !slices.ContainsFunc(all, func(v api.NamedView) bool { return v.Name == name && v.AllUsers == 0 }) {
+		return
+	}
+	text := "no job uses it, so it holds nothing back"
+	if isNew {
+		text = "it is new, and " + text
+	}
+	printWarnings(cmd.ErrOrStderr(), api.KindResource, name, []string{text + didYouMean(name, namesOf(all, func(v api.NamedView) string { return v.Name }))})
 }
 
 func resourceQueueCommand() *cobra.Command {

@@ -3,8 +3,6 @@
 package main
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -35,7 +33,7 @@ func (v valuesFlag) Set(text string) error {
 	if !given {
 		value, given = os.LookupEnv(name)
 	}
-	if _, twice := v[name]; twice {
+	if before, twice := v[name]; twice && before != value { // completion parses the flags twice
 		return fmt.Errorf("%s is given twice", name)
 	}
 	if !given || name == "" {
@@ -78,6 +76,7 @@ func jobRunCommand() *cobra.Command {
 			}
 			return showBooked(cmd, c, b, wait)
 		}
+		warnOfJoins(cmd, c, names[0])
 		id, err := c.RunWith(cmd.Context(), names[0], date, values)
 		if err != nil {
 			return err
@@ -125,96 +124,4 @@ func showBooked(cmd *cobra.Command, c *client.Client, b api.Booking, wait bool) 
 		return exitError{exitFailed, fmt.Errorf("booking %s: %s", b.Key, b.State)}
 	}
 	return showStarted(cmd, c, b.Job, b.Execution, true)
-}
-
-func bookingCommand() *cobra.Command {
-	cmd := group("booking", "Inspect and cancel booked runs", bookingListCommand(),
-		oneBookingCommand("get", "Show a booking, up to a week after its run", (*client.Client).Booking),
-		oneBookingCommand("cancel", "Cancel a booking that is waiting", (*client.Client).CancelBooking))
-	cmd.Long = "Inspect and cancel bookings: the runs that `job run --at` or --key, a call, a file or a message asked for."
-	return cmd
-}
-
-func bookingListCommand() *cobra.Command {
-	var s outputFlags
-	var limit int
-	cmd := withClient(&cobra.Command{
-		Use:               "list JOB",
-		Short:             "List the waiting bookings of a job, earliest first",
-		Args:              checkArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: completeFirst(jobNames),
-	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		if limit < 1 {
-			return usagef("--limit %d: expected at least 1", limit)
-		}
-		return show(cmd, s, func(ctx context.Context) ([]api.Booking, error) {
-			all, total, err := c.Bookings(ctx, names[0], limit)
-			if total > len(all) {
-				fmt.Fprintf(cmd.ErrOrStderr(), "showing %d of %d bookings\n", len(all), total)
-			}
-			return all, err
-		}, bookingTable)
-	})
-	s.addFlags(cmd, true)
-	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number to show")
-	return cmd
-}
-
-// oneBookingCommand returns a command that shows the booking that do returns.
-func oneBookingCommand(verb, short string, do func(c *client.Client, ctx context.Context, job, key string) (api.Booking, error)) *cobra.Command {
-	var s outputFlags
-	cmd := withClient(&cobra.Command{
-		Use: verb + " JOB KEY", Short: short, Args: checkArgs(cobra.ExactArgs(2)), ValidArgsFunction: completeFirst(jobNames),
-	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
-		return show(cmd, s, func(ctx context.Context) (api.Booking, error) { return do(c, ctx, given[0], given[1]) },
-			func(b api.Booking) printer.Table { return bookingTable([]api.Booking{b}) })
-	})
-	s.addFlags(cmd, false)
-	return cmd
-}
-
-func bookingTable(all []api.Booking) printer.Table {
-	t := printer.Table{Columns: []string{"KEY", "AT", "STATE", "EXECUTION", "FROM", "VALUES"}}
-	for _, b := range all {
-		values := namesOf(b.Values, func(v api.Value) string { return v.Name + "=" + v.Text })
-		t.Add(b.Key, b.At, b.State, orDash(b.Execution), orDash(cmp.Or(b.Source, b.By)), orDash(strings.Join(values, " ")))
-	}
-	return t.WithoutEmpty("EXECUTION", "VALUES")
-}
-
-func executionRetryCommand() *cobra.Command {
-	var wait bool
-	cmd := withExecution(&cobra.Command{
-		Use:   "retry [JOB] ID",
-		Short: "Run again what failed, and let the chain continue",
-		Long: "Run again what did not succeed, and print the new execution's ID. Of several members, only those that\n" +
-			"failed run again. If ID succeeded, the jobs after it that did not are retried. Parameters and date stay\n" +
-			"the same, the definition is today's, and the jobs that need a success follow.",
-	}, byID, func(cmd *cobra.Command, c *client.Client, _, id string) error {
-		parts, err := c.Retry(cmd.Context(), id)
-		if err != nil {
-			return err
-		}
-		return showStarted(cmd, c, parts[0].JobName, fmt.Sprint(parts[0].Group), wait)
-	})
-	cmd.Flags().BoolVar(&wait, "wait", false, "show the output and wait until it ends; of several jobs, only the first")
-	return cmd
-}
-
-func executionDoneCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "done [JOB] ID",
-		Short: "Mark a failed execution as done, and let the chain continue",
-		Long: "Record a success in place of an execution that did not succeed, and print its ID. Nothing runs, but the\n" +
-			"jobs that need a success follow.",
-		Example: "  orrery execution done 41 -p rows=0",
-	}
-	results := addValuesFlag(cmd, "result for the jobs that follow")
-	return withExecution(cmd, byID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
-		parts, err := c.MarkDone(cmd.Context(), id, results)
-		if err != nil {
-			return err
-		}
-		return showStarted(cmd, c, job, fmt.Sprint(parts[0].Group), false)
-	})
 }

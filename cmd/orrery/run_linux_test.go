@@ -43,6 +43,21 @@ func TestAKeyRunsOnce_long(t *testing.T) {
 	s.pipe("", "booking cancel remind a/1", exitConflict)
 }
 
+func TestARepairChecksItsArguments_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`[{name: a, schedule: "@manually", command: "test -e DIR/fixed"}, {name: "7", schedule: "@manually", command: "test -e DIR/fixed"}]`)
+	s.do("execution list -o json", `\[\]`)
+	a, seven := s.id("job run a"), s.id("job run 7")
+	s.latest("a", "failed")
+	s.latest("7", "failed")
+	for _, command := range []string{"done", "retry", "release"} {
+		s.pipe("", "execution "+command+" no-such-job "+a, exitNotFound, "it belongs to a")
+	}
+	s.do("execution retry "+a+" "+seven, "3\n4\n")
+	s.until("execution get 7 4", "state: failed")
+	s.do("execution retry 7 4", "5\n")
+}
+
 func TestARepairedChainContinuesWithItsValues_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`
@@ -90,5 +105,5 @@ func TestALockIsHeldByOneRunAtATime_long(t *testing.T) {
 	s.pipe("", "resource delete db1", exitConflict, "dump")
 	s.do("resource set db1 2")
 	s.do("execution wait " + waiter)
-	s.pipe(s.do("job export", "capacity: 2", "the shop's database"), "job plan -f -", exitOK, `none +resource db1`)
+	s.pipe(s.do("job export", "capacity: 2", "the shop's database"), "job plan -f -", exitOK, `unchanged: \d+ definitions`)
 }

@@ -108,8 +108,8 @@ func sendOrder(ctx context.Context, orders chan<- agent.Order, order agent.Order
 	}
 }
 
-// commands returns only the agent, because nothing else runs in the sandbox.
-func commands() []*cobra.Command { return []*cobra.Command{agentCommand()} }
+// addCommands adds only the agent, because nothing else runs in the sandbox.
+func addCommands(root *cobra.Command) { root.AddCommand(agentCommand()) }
 
 // apiFileWriter does nothing, because the sandbox has no clients that read the file.
 func apiFileWriter(string) func(url string) { return nil }

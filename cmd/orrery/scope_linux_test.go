@@ -27,6 +27,6 @@ func TestATeamGetsItsScope_long(t *testing.T) {
 	admin.until("token list", `ci +shop +write +admin .* \d{4}-\d\d-\d\d\n`)
 	admin.pipe("", "scope delete shop --yes", exitConflict, "job invoices", "token ci")
 
-	admin.do("token revoke ci --scope shop", "revoked ci")
+	admin.do("token delete ci --scope shop", "deleted ci")
 	ci.pipe("", "job list", exitDenied, "does not know the token")
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -24,11 +25,11 @@ import (
 )
 
 func secretCommand() *cobra.Command {
-	return group("secret", "Manage the secrets that jobs use", secretSetCommand(), secretListCommand(), secretRemoveCommand())
+	return group("secret", "Manage the secrets that jobs use", secretSetCommand(), secretListCommand(), secretDeleteCommand())
 }
 
 func secretSetCommand() *cobra.Command {
-	var file string
+	var file, role string
 	var value api.SecretValue
 	cmd := withClient(&cobra.Command{
 		Use:   "set NAME",
@@ -42,17 +43,29 @@ func secretSetCommand() *cobra.Command {
 		if err := orrery.CheckSecretName(names[0]); err != nil {
 			return usagef("%w", err)
 		}
+		if role != "write" && role != "admin" {
+			return usagef("--role %q: expected write or admin", role)
+		}
+		value.Admin = value.Admin || role == "admin"
 		if value.Value, err = secretValue(cmd, names[0], file); err != nil {
 			return err
 		}
 		if len(value.Value) < task.MinMasked {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: jobs that print %s reveal it: only values of %d bytes or more are masked in their output\n", names[0], task.MinMasked)
 		}
-		return printOnSuccess(cmd, c.SetSecret(cmd.Context(), names[0], value), "secret "+names[0]+" is set")
+		known, _ := secretNames(cmd.Context(), c) // only for a hint
+		err = printOnSuccess(cmd, c.SetSecret(cmd.Context(), names[0], value), "secret "+names[0]+" is set")
+		if near := didYouMean(names[0], known); err == nil && near != "" && !slices.Contains(known, names[0]) {
+			printWarnings(cmd.ErrOrStderr(), "secret", names[0], []string{"it is new, and replaces none" + near})
+		}
+		return err
 	})
 	cmd.Flags().StringVarP(&file, "file", "f", "-", "file with the value, or - for stdin")
 	cmd.Flags().StringVar(&value.Scope, "scope", "", "allow only the jobs of this scope to use it; '*' is none (default: as for a job)")
-	cmd.Flags().BoolVar(&value.Admin, "admin", false, "allow only jobs written with an admin token to use it")
+	cmd.Flags().StringVar(&role, "role", "write", "the role with which a job must be written to use it: write or admin")
+	completeFlag(cmd, "role", "write", "admin")
+	cmd.Flags().BoolVar(&value.Admin, "admin", false, "the released spelling of --role admin")
+	_ = cmd.Flags().MarkHidden("admin")
 	return cmd
 }
 
@@ -110,7 +123,9 @@ func stripBOM(data []byte) (string, error) {
 }
 
 func secretListCommand() *cobra.Command {
-	return listCommand("list", "List secrets and the jobs that use them, without their values", false, (*client.Client).Secrets, secretTable)
+	cmd := listCommand("list", "List secrets and the jobs that use them, without their values", false, (*client.Client).Secrets, secretTable)
+	scopeFlag(cmd, "list only the secrets of this scope")
+	return cmd
 }
 
 // jobsInCell limits how many jobs a table cell lists.
@@ -128,26 +143,31 @@ func usersCell(first []string, total int) string {
 func secretTable(secrets []api.Secret) printer.Table {
 	t := printer.Table{Columns: []string{"NAME", "SET", "BY", "SCOPE", "ROLE", "USED BY"}}
 	for _, s := range secrets {
-		t.Add(s.Name, s.SetAt.Time, s.SetBy, orDash(s.Scope), map[bool]string{true: "admin", false: "write"}[s.Admin], usersCell(s.Jobs, int(s.JobCount)))
+		t.Add(s.Name, s.SetAt.Time, s.SetBy, orDash(s.Scope), map[bool]string{true: "admin", false: "write"}[s.Admin], secretUsers(s))
 	}
 	return t.WithoutEmpty("SCOPE")
 }
 
-func secretRemoveCommand() *cobra.Command {
+func secretDeleteCommand() *cobra.Command {
 	var force bool
-	cmd := withClient(&cobra.Command{
-		Use:               "remove NAME",
-		Short:             "Remove a secret",
-		Args:              checkArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: completeFirst(secretNames),
-	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		return printOnSuccess(cmd, c.RemoveSecret(cmd.Context(), names[0], force), "removed secret "+names[0])
-	})
-	cmd.Flags().BoolVar(&force, "force", false, "remove it even if jobs use it; their next runs will fail")
+	cmd := deleteCommand(&cobra.Command{Short: "Delete secrets", ValidArgsFunction: completeNames(secretNames)}, "",
+		func(c *client.Client, ctx context.Context, name string) (any, error) {
+			return nil, c.RemoveSecret(ctx, name, force)
+		})
+	cmd.Flags().BoolVar(&force, "force", false, "delete them even if jobs use them; their next runs will fail")
 	return cmd
 }
 
 func secretNames(ctx context.Context, c *client.Client) ([]string, error) {
 	secrets, err := c.Secrets(ctx)
 	return namesOf(secrets, func(s api.Secret) string { return s.Name }), err
+}
+
+// secretUsers names the jobs that use a secret, and the scopes whose notify does.
+func secretUsers(s api.Secret) string {
+	jobs := usersCell(s.Jobs, int(s.JobCount))
+	if len(s.Notifies) == 0 {
+		return jobs
+	}
+	return strings.TrimPrefix(jobs+"; the notify of "+strings.Join(s.Notifies, ", "), "-; ")
 }

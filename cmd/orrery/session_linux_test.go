@@ -89,7 +89,12 @@ func (s session) untilFile(name string, words ...string) {
 
 func (s session) poll(try func() error) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+	s.pollFor(time.Minute, try)
+}
+
+func (s session) pollFor(patience time.Duration, try func() error) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), patience)
 	defer cancel()
 	if err := live.Poll(ctx, 100*time.Millisecond, try); err != nil {
 		s.Fatal(err)

@@ -200,6 +200,8 @@ func TestAnExportWithoutSecretsWarns(t *testing.T) {
 func TestConfirmationOnATerminal(t *testing.T) {
 	agent := newFakeAgent(t)
 	const leave, del = "Make one, the leader, leave the cluster and stop? [y/N] ", "Delete tidy, report with all versions? [y/N] "
+	const pause = "This stops all jobs of all teams until orrery resume; orrery pause set pauses only some.\nPause the whole cluster? [y/N] "
+	const paused = "the schedule is paused: run orrery resume to continue\n"
 	const tidy = "warning: job tidy: deleting it cancels 1 waiting run\n"
 	const both = tidy + "warning: job report: deleting it cancels 1 waiting run\n"
 	for _, test := range []struct {
@@ -214,6 +216,12 @@ func TestConfirmationOnATerminal(t *testing.T) {
 		{"job delete tidy report", "", exitOK, both + "deleted tidy\ndeleted report\n"},
 		{"job delete tidy report", "yes\n", exitOK, both + del + "deleted tidy\ndeleted report\n"},
 		{"job delete tidy report", "no\n", exitFailed, both + del + "orrery: aborted: nothing was changed\n"},
+		{"pause", "", exitOK, paused},
+		{"pause", "y\n", exitOK, pause + paused},
+		{"pause", "\n", exitFailed, pause + "orrery: aborted: nothing was changed\n"},
+		{"pause -y", "\n", exitOK, paused},
+		{"secret delete db", "\n", exitFailed, "Delete db? [y/N] orrery: aborted: nothing was changed\n"},
+		{"secret remove db", "\n", exitConflict, `orrery: delete db: secret "db": jobs refer to it, and would fail without: a` + "\n"},
 		{"job delete tidy -y", "\n", exitOK, tidy + "deleted tidy\n"},
 	} {
 		var stderr bytes.Buffer

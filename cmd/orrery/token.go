@@ -20,32 +20,31 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 func tokenCommand() *cobra.Command {
-	return group("token", "Create, list and revoke API tokens", tokenCreateCommand(), tokenListCommand(), tokenRevokeCommand())
+	return group("token", "Create, list and delete API tokens", tokenCreateCommand(), tokenListCommand(), tokenDeleteCommand(), tokenExchangeCommand())
 }
 
 func tokenCreateCommand() *cobra.Command {
 	var request api.TokenRequest
 	var scopes []string
 	var file string
-	var stdin bool
+	var stdin, offline bool
 	var token string
 	cmd := withClient(&cobra.Command{
 		Use:   "create NAME",
 		Short: "Create an API token",
 		Long: "Create an API token. It is printed to stdout, once; only its hash is stored.\n\n" +
-			"With --role, the cluster keeps the token: it has that role in one scope, and works on all members at once.\n\n" +
-			"Without --role, it is a token of the configuration, which needs no running cluster, never expires, and has\n" +
-			"its role in all scopes. The members need a line with its hash; that goes to stderr, or is appended to --file.",
-		Example: "  orrery token create ci --scope shop --role write --expires 90d\n" +
-			"  orrery token create root --scope admin --file /etc/orrery/tokens",
+			"--role says what it may do. The cluster keeps it: it has that role in one scope, and works on\nall members at once.\n\n" +
+			"With --file or --offline, it is a token of the configuration instead, which needs no running cluster, never\n" +
+			"expires, and has its role in all scopes. The members need the line with its hash.",
+		Example: "  orrery token create ci --role write --scope shop --expires 90d\n" +
+			"  orrery token create root --role admin --file /etc/orrery/tokens",
 		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		if request.Name, request.Hash = names[0], auth.HashOf(token); cmd.Flags().Changed("scope") {
-			request.Scope = strings.Join(scopes, ",")
-		}
+		request.Name, request.Hash, request.Scope = names[0], auth.HashOf(token), strings.Join(scopes, ",")
 		created, err := c.CreateToken(cmd.Context(), request)
 		if err != nil {
 			return err
@@ -65,22 +64,31 @@ func tokenCreateCommand() *cobra.Command {
 				return usagef("--stdin: %d characters: expected a token of at least %d", len(token), minImportedToken)
 			}
 		}
+		flag, roles := "--role", strings.Split(request.Role, ",")
 		switch {
-		case request.Role != "" && file != "":
-			return usagef("--file is for tokens of the configuration: write their role as --scope %s, without --role", request.Role)
-		case request.Role != "":
+		case request.Role == "": // as released, a token of the configuration with its role in --scope
+			flag, roles = "--scope", scopes
+		case file == "" && !offline:
 			return inCluster(cmd, names)
-		case request.Expires != 0:
-			return usagef("--expires needs --role: tokens of the configuration do not expire")
+		case len(scopes) > 0:
+			return usagef("--scope cannot be combined with --file or --offline: a token of the configuration has its role in all scopes")
 		}
-		return printTokenLine(cmd, names[0], strings.Join(scopes, "+"), token, file)
+		if request.Expires != 0 {
+			return usagef("--expires needs --role, without --file and --offline: tokens of the configuration do not expire")
+		}
+		if request.Role == "" && !cmd.Flags().Changed("scope") {
+			roles = []string{"read"}
+		}
+		return printTokenLine(cmd, names[0], flag, strings.Join(roles, "+"), token, file)
 	}
 	f := cmd.Flags()
 	f.StringVar(&request.Role, "role", "", "read, run, write or admin, each including those before it; or ping or proxy")
-	f.StringSliceVar(&scopes, "scope", []string{"read"}, "without --role, the role; with it, a defined scope or '*', by default the only one that you administer")
-	f.Var((*daysFlag)(&request.Expires), "expires", "with --role: how long it is valid, at most a year")
+	completeFlag(cmd, "role", "read", "run", "write", "admin", "ping", "proxy")
+	f.StringSliceVar(&scopes, "scope", nil, "a defined `scope`, or '*' for all (default: the only one that you administer)")
+	f.Var((*daysFlag)(&request.Expires), "expires", "how long a token of the cluster is valid, at most a year")
 	f.Lookup("expires").DefValue = "90d"
-	f.StringVar(&file, "file", "", "without --role: append the token's hash to this file, for api-token-file")
+	f.StringVar(&file, "file", "", "create a token of the configuration, and append its line to this file, for api-token-file")
+	f.BoolVar(&offline, "offline", false, "create a token of the configuration, and print its line to stderr")
 	f.BoolVar(&stdin, "stdin", false, "read an existing token from stdin, such as the ping key of another service")
 	return cmd
 }
@@ -91,14 +99,17 @@ const minImportedToken, maxImportedToken = 20, 1 << 10
 var tokenName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
 // printTokenLine prints a token for the configuration. It also prints the token's configuration
-// line, or appends that line to a file.
-func printTokenLine(cmd *cobra.Command, name, roles, token, file string) error {
+// line, or appends that line to a file. flag is where the roles come from.
+func printTokenLine(cmd *cobra.Command, name, flag, roles, token, file string) error {
 	if !tokenName.MatchString(name) {
 		return usagef("name %q: expected 1 to 64 letters, digits, '_', '-' and '.'; it appears in the audit log", name)
 	}
 	line := auth.TokenLine(name, roles, token)
 	if _, err := auth.ParseToken(line); err != nil {
-		return usagef("--scope: %w; for a token of a team's scope, add --role", err)
+		if flag == "--scope" {
+			err = fmt.Errorf("%w; for a token of a team's scope, add --role", err)
+		}
+		return usagef("%s: %w", flag, err)
 	}
 	if file != "" {
 		if err := appendLine(file, line); err != nil {
@@ -143,21 +154,28 @@ func tokenListCommand() *cobra.Command {
 	return cmd
 }
 
-func tokenRevokeCommand() *cobra.Command {
+func tokenDeleteCommand() *cobra.Command {
 	var by, scope string
 	cmd := withClient(&cobra.Command{
-		Use:     "revoke NAME | ID | --by PERSON",
-		Short:   "Revoke a token or login, or all of a person",
-		Long:    "Revoke a token or login of the cluster. To revoke one of the configuration, remove its line and reload.",
-		Example: "  orrery token revoke ci --scope shop\n  orrery token revoke --by anna@example.com",
+		Use:     "delete NAME | ID | --by PERSON",
+		Short:   "Delete a token or login, or all of a person",
+		Long:    "Delete a token or login of the cluster, which revokes it. To delete one of the configuration, remove its line and reload.",
+		Example: "  orrery token delete ci --scope shop\n  orrery token delete --by anna@example.com",
 		Args:    checkArgs(cobra.MaximumNArgs(1)),
+		ValidArgsFunction: completeFirst(func(ctx context.Context, c *client.Client) ([]string, error) {
+			all, err := c.Tokens(ctx, scope)
+			return namesOf(all, func(t api.Token) string { return t.Name }), err
+		}),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
 		if (by == "") == (len(given) == 0) || by != "" && scope != "" {
 			return usagef("expected either the name or id of a token, or only --by")
 		}
 		if by != "" {
 			revoked, err := c.RevokeTokensBy(cmd.Context(), by)
-			return printOnSuccess(cmd, err, fmt.Sprintf("tokens and logins revoked: %d", len(revoked.IDs)))
+			if revoked.LoginsLeft > 0 {
+				return orrery.Errorf(client.Denied, "tokens deleted: %d, but %s", len(revoked.IDs), store.DescribeLoginLeft(by))
+			}
+			return printOnSuccess(cmd, err, fmt.Sprintf("tokens and logins deleted: %d", len(revoked.IDs)))
 		}
 		all, err := c.Tokens(cmd.Context(), scope)
 		if err != nil {
@@ -167,11 +185,11 @@ func tokenRevokeCommand() *cobra.Command {
 		case 0:
 			return orrery.Errorf(orrery.NotFound, "no token %q: see orrery token list", given[0])
 		case 1:
-			return printOnSuccess(cmd, c.RevokeToken(cmd.Context(), all[0].ID), "revoked "+all[0].Name)
+			return printOnSuccess(cmd, c.RevokeToken(cmd.Context(), all[0].ID), "deleted "+all[0].Name)
 		}
 		return usagef("%d tokens match %q: add --scope, or give the id from orrery token list", len(all), given[0])
 	})
-	cmd.Flags().StringVar(&by, "by", "", "revoke the logins of this person, and all tokens that the person has created")
+	cmd.Flags().StringVar(&by, "by", "", "delete the logins of this person, and all tokens that the person has created under any name")
 	cmd.Flags().StringVar(&scope, "scope", "", "scope of the token, if its name is in several")
 	return cmd
 }
@@ -179,6 +197,9 @@ func tokenRevokeCommand() *cobra.Command {
 func whoamiCommand() *cobra.Command {
 	return listCommand("whoami", "Show who you are to the cluster, and your roles", false, (*client.Client).Session, func(s api.Session) printer.Table {
 		t := printer.Table{Columns: []string{"NAME", s.Name}, NoTruncate: true}
+		if s.Person != "" {
+			t.Add("PERSON", s.Person)
+		}
 		t.Add("WAY IN", orDash(s.Way))
 		if !s.ExpiresAt.IsZero() {
 			t.Add("EXPIRES", s.ExpiresAt)
@@ -200,16 +221,18 @@ func whoamiCommand() *cobra.Command {
 	})
 }
 
+func scopeTable(all []api.NamedView) printer.Table {
+	t := printer.Table{Columns: []string{"NAME", "SUMMARY", "ADMIN", "WRITE", "RUN", "READ", "QUOTAS"}}
+	cell := func(groups []string) string { return usersCell(groups, len(groups)) }
+	for _, v := range all {
+		quotas := orDash(strings.Join(namesOf(v.Quotas, api.QuotaUse.String), ", "))
+		t.Add(v.Name, v.Text, cell(v.Definition.Admin), cell(v.Definition.Write), cell(v.Definition.Run), cell(v.Definition.Read), quotas)
+	}
+	return t.WithoutEmpty("QUOTAS")
+}
+
 func scopeCommand() *cobra.Command {
-	kind := namedKind{api.KindScope, func(all []api.NamedView) printer.Table {
-		t := printer.Table{Columns: []string{"NAME", "SUMMARY", "ADMIN", "WRITE", "RUN", "READ"}}
-		cell := func(groups []string) string { return usersCell(groups, len(groups)) }
-		for _, v := range all {
-			t.Add(v.Name, v.Text, cell(v.Definition.Admin), cell(v.Definition.Write), cell(v.Definition.Run), cell(v.Definition.Read))
-		}
-		return t
-	}}
-	cmd := group("scope", "Manage the scopes of teams", kind.commands()...)
+	cmd := group("scope", "Manage the scopes of teams", scopeKind.commands()...)
 	cmd.Long = "Manage scopes: where and as whom the jobs of a team run, and who may see, run and change them. `job apply`\n" +
 		"creates and updates them. A scope cannot be deleted while anything belongs to it."
 	return cmd

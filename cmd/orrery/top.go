@@ -30,7 +30,7 @@ func topCommand() *cobra.Command {
 	cmd := to.withClient(&cobra.Command{
 		Use:   "top",
 		Short: "Watch the cluster live",
-		Long: "Watch the cluster live: problems, running and waiting executions, failing jobs, and the next due times.\n\n" +
+		Long: "Watch the cluster live: what needs attention, running and waiting executions, and the next due times.\n\n" +
 			"Press p to freeze the screen, q to quit. If the output is not a terminal, one screen is printed.",
 		Args: checkArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -51,6 +51,7 @@ func topCommand() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&once, "once", false, "print one screen and exit")
 	cmd.Flags().DurationVar(&every, "every", 2*time.Second, "refresh interval")
+	scopeFlag(cmd, "of jobs, show only those of this scope")
 	to.setDefaultPatience(cmd, 0)
 	return cmd
 }
@@ -269,10 +270,12 @@ func (v *topView) summary(now time.Time) []styledLine {
 	if v.err != nil {
 		all = append(all, styledLine{"update failed, showing old data: " + v.err.Error(), bad})
 	}
-	for _, problem := range v.Problems {
-		if !v.isListedBelow(problem) {
-			all = append(all, styledLine{"- " + problem, ""})
-		}
+	problems := v.OtherProblems
+	if v.Attention == nil { // from a member of an older release
+		problems = v.Problems
+	}
+	for _, problem := range problems {
+		all = append(all, styledLine{"- " + problem, ""})
 	}
 	leader := "no leader is known"
 	if v.Leader != "" {
@@ -290,37 +293,6 @@ func (v *topView) summary(now time.Time) []styledLine {
 	return all
 }
 
-// The beginnings of the problems that repeat the lists of a status. Servers of every release write them. Nothing else
-// ties a problem to a list: older servers send no kinds, and the kind job also has problems that are in no list.
-const (
-	jobFailedPhrase    = "job %s failed "                 // written in cmd/internal/service/status as "job %s failed "
-	jobUnplacedPhrase  = "job %s did not run "            // written in cmd/internal/service/status as "job %s did not run "
-	stuckPhrase        = "execution %s of %s has waited " // written in cmd/internal/service/status as "execution %s of %s has waited "
-	moreFailedPhrase   = " more jobs failed"              // written in cmd/internal/service/status as "%d more jobs failed"
-	moreUnplacedPhrase = " more jobs found no member"     // written in cmd/internal/service/status as "%d more jobs found no member"
-)
-
-// isListedBelow reports whether a section has a row for a problem, or counts it in its heading.
-func (v *topView) isListedBelow(problem string) bool {
-	begins := func(phrase string, names ...any) bool {
-		return strings.HasPrefix(problem, fmt.Sprintf(phrase, names...))
-	}
-	counts := func(phrase string) bool { return strings.HasPrefix(strings.TrimLeft(problem, "0123456789"), phrase) }
-	return slices.ContainsFunc(v.FailedJobs, func(j api.FailedJob) bool { return begins(jobFailedPhrase, j.Job) }) ||
-		slices.ContainsFunc(v.Unplaced, func(j api.UnplacedJob) bool { return begins(jobUnplacedPhrase, j.Job) }) ||
-		slices.ContainsFunc(v.listedStuck(), func(x api.StuckRun) bool { return begins(stuckPhrase, x.Execution, x.Job) }) ||
-		len(v.FailedJobs) > 0 && counts(moreFailedPhrase) ||
-		v.AllUnplaced > len(v.Unplaced) && counts(moreUnplacedPhrase)
-}
-
-// listedStuck returns the stuck executions that get a row: none if the reasons of all waits are listed instead.
-func (v *topView) listedStuck() []api.StuckRun {
-	if len(v.Waits) > 0 {
-		return nil
-	}
-	return v.Stuck
-}
-
 // topSection is a list that may be incomplete.
 type topSection struct {
 	printer.Table
@@ -334,22 +306,29 @@ func (v *topView) sections(now time.Time) (all []topSection) {
 			all = append(all, topSection{t, max(total, len(t.Rows))})
 		}
 	}
-	failing := printer.Table{Columns: []string{"FAILING", "SINCE", "WHY", "LAST LINE"}, Optional: []string{"LAST LINE"}}
-	for _, j := range v.FailedJobs {
-		failing.Add(j.Job, api.Ago(j.At, now), orDash(j.Why), orDash(j.LastLine))
+	attention := printer.Table{Columns: []string{"ATTENTION", "FOR", "SINCE", "CAUSE", "CURE", "LAST LINE"}, Optional: []string{"LAST LINE", "SINCE"}}
+	listed := map[string]bool{}
+	for _, a := range v.Attention {
+		since := "-"
+		if !a.Since.IsZero() {
+			since = api.Ago(a.Since, now)
+		}
+		attention.Add(a.Job, a.Kind, since, a.Cause, a.Cure.Command, orDash(a.LastLine))
+		for _, job := range a.Stranded {
+			attention.Add(job, "stranded", since, "behind "+a.Cure.Job, a.Cure.Command, "-")
+			listed[job] = true
+		}
+		listed[a.Job] = true
 	}
-	add(failing, v.AllFailed)
-	unplaced := printer.Table{Columns: []string{"UNPLACED", "WHY"}}
-	for _, j := range v.Unplaced {
-		unplaced.Add(j.Job, j.Why)
+	add(attention.WithoutEmpty("LAST LINE"), len(attention.Rows)+v.AllAttention-len(listed))
+	known := printer.Table{Columns: []string{"ACKNOWLEDGED", "FOR", "BY", "NOTE"}}
+	for _, a := range v.Acknowledged {
+		known.Add(a.Job, a.Kind, a.Acknowledged.By, orDash(a.Acknowledged.Note))
 	}
-	add(unplaced, v.AllUnplaced)
+	add(known, 0)
 	waits := printer.Table{Columns: []string{"WAITING", "WHY"}}
 	for _, w := range v.Waits {
 		waits.Add(w.Count, w.Why)
-	}
-	for _, x := range v.listedStuck() {
-		waits.Add(x.Job, x.Why)
 	}
 	add(waits, 0)
 	running := printer.Table{Columns: []string{"RUNNING", "FOR", "MEMBER", "ATTEMPT", "EXECUTION"}, Optional: []string{"ATTEMPT", "MEMBER"}}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,7 +63,7 @@ func TestTopRestoresTheTerminal(t *testing.T) {
 // A file gets one screen.
 func TestTopWithoutATerminal(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", newFakeAgent(t).server.URL)
-	for token, want := range map[string][]string{"": {"All is well\n", "jobs: 3; running or waiting executions: 2\n", "RUNNING", "NEXT", "backup  12m\n"}, "ill": {"2 things need attention\n", "4 of 5 members reachable", "FAILING"}} {
+	for token, want := range map[string][]string{"": {"All is well\n", "jobs: 3; running or waiting executions: 2\n", "RUNNING", "NEXT", "backup  12m\n"}, "ill": {"2 things need attention\n", "4 of 5 members reachable", "- job backup failed"}} {
 		stdout, stderr, code := run(t, "", "top", "--token", token)
 		for _, part := range want {
 			if code != exitOK || !strings.Contains(stdout, part) {
@@ -76,9 +75,9 @@ func TestTopWithoutATerminal(t *testing.T) {
 
 // On any terminal, every list is shown and no line is too long.
 func TestTopFitsTheTerminal(t *testing.T) {
-	v := topView{Overview: api.Overview{Status: api.Status{Member: "a", Leader: "a", Members: 3, AllFailed: 40, Problems: []string{"member b does not answer", "job x failed 5m ago: exit code 3"}}, At: noon, Running: 70}}
+	v := topView{Overview: api.Overview{Status: api.Status{Member: "a", Leader: "a", Members: 3, AllAttention: 21, OtherProblems: []string{"member b does not answer"}, Problems: []string{"member b does not answer", "job x failed 5m ago: exit code 3"}}, At: noon, Running: 70}}
 	for range 20 {
-		v.FailedJobs = append(v.FailedJobs, api.FailedJob{Job: "x", At: noon, Why: "exit code 3", LastLine: escape + strings.Repeat("long ", 50)})
+		v.Attention = append(v.Attention, api.Attention{Job: "x", Kind: "failed", Since: noon, Cause: "exit code 3", LastLine: escape + strings.Repeat("long ", 50)})
 		v.running = append(v.running, api.Execution{JobName: "y", ID: "7", StartedAt: noon})
 		v.Waits = append(v.Waits, api.Wait{Why: "no member has role=db", Count: 3})
 		v.Next = append(v.Next, api.UpcomingStart{Job: "z", At: noon.Add(time.Hour)})
@@ -91,7 +90,7 @@ func TestTopFitsTheTerminal(t *testing.T) {
 		}
 		text.WriteString(line.text + "\n")
 	}
-	for _, want := range []string{"2 things need attention", "- member b does not answer", "a has been leader for ", "FAILING", "and 37 more", "WAITING", "RUNNING", "NEXT", "z "} {
+	for _, want := range []string{"2 things need attention", "- member b does not answer", "a has been leader for ", "ATTENTION", "WAITING", "RUNNING", "NEXT", "z "} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is missing", want)
 		}
@@ -102,35 +101,22 @@ func TestTopFitsTheTerminal(t *testing.T) {
 }
 
 func TestTopLeavesOutOnlyTheProblemsThatItLists(t *testing.T) {
-	const stuck = "execution 7 of s has waited for 2m: unplaced"
-	listed := []string{
-		"job f failed 5m ago: exit code 3", "8 more jobs failed: see orrery job list --status failed",
-		"job u did not run at its last due time: no member", "2 more jobs found no member: see orrery job list --status unplaced", stuck,
-	}
-	unlisted := []string{
-		"job f runs on both sides", "job f ran early for 2 due times", "3 more jobs ran early", "job u waits for 3 of resource r, whose capacity is 2",
-		"job f has an older definition, because an upgrade dropped a write", "execution 7 of s may still run on the machine that had the name m before",
-		"job g failed 1m ago: exit code 1",
-	}
-	v := topView{Overview: api.Overview{Status: api.Status{
-		Member: "a", Problems: slices.Concat(listed, unlisted), Stuck: []api.StuckRun{{Job: "s", Execution: "7"}},
-		FailedJobs: []api.FailedJob{{Job: "f"}}, AllFailed: 9, Unplaced: []api.UnplacedJob{{Job: "u"}}, AllUnplaced: 3,
-	}}}
-	expect := func(want []string) {
+	v := topView{Overview: api.Overview{Status: api.Status{Member: "a"}}}
+	v.ProblemOf(api.KindJob, "job f runs on both sides")
+	v.AttentionProblem(api.KindJob, "job f failed")
+	expect := func(want string) {
 		t.Helper()
 		var shown []string
-		counted := false
 		for _, line := range v.lines(noon, 200, 0) {
-			if problem, ok := strings.CutPrefix(line.text, "- "); ok {
-				shown = append(shown, problem)
+			if strings.HasPrefix(line.text, "- ") || strings.HasPrefix(line.text, "ATTENTION") {
+				shown = append(shown, strings.Join(strings.Fields(line.text), " "))
 			}
-			counted = counted || strings.HasPrefix(line.text, "UNPLACED") && strings.HasSuffix(line.text, "and 2 more")
 		}
-		if !slices.Equal(shown, want) || !counted {
-			t.Errorf("the other unplaced jobs are counted: %v; the problems are\n%q, want\n%q", counted, shown, want)
+		if got := strings.Join(shown, "\n"); got != want {
+			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	}
-	expect(unlisted)
-	v.Waits = []api.Wait{{Why: "no free slot", Count: 4}} // they take the place of the stuck executions
-	expect(slices.Concat([]string{stuck}, unlisted))
+	expect("- job f runs on both sides\n- job f failed") // an older release has no list
+	v.Attention, v.AllAttention = []api.Attention{{Job: "f", Kind: "failed", Stranded: []string{"g"}}}, 9
+	expect("- job f runs on both sides\nATTENTION FOR SINCE CAUSE CURE and 7 more")
 }

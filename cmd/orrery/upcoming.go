@@ -69,7 +69,7 @@ func upcomingCommand() *cobra.Command {
 	f.Var((*daysFlag)(&length), "for", "length of the period, such as 8h or 7d")
 	f.DurationVar(&step, "step", 0, "interval per row (default: chosen to fit a screen)")
 	f.StringVar(&job, "job", "", "count only jobs whose name matches this pattern")
-	_ = cmd.RegisterFlagCompletionFunc("job", completeNames(jobNames))
+	scopeFlag(cmd, "count only the jobs of this scope")
 	return cmd
 }
 

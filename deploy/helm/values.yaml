@@ -6,7 +6,7 @@ image:
   pullPolicy: IfNotPresent # Always would ignore an image that was loaded onto the node
 imagePullSecrets: []
 
-# Members that store the state and run jobs: 1, 3 or 5. Before you lower this or agents, run `orrery leave` in the
+# Members that store the state and run jobs: 1, 3 or 5. Before you lower this or agents, run `orrery member leave` in the
 # pods that will go.
 servers: 3
 # Members that only run jobs.

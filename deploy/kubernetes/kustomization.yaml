@@ -6,7 +6,7 @@
 # 3. In the root of the checkout, create the cluster secret and your API token, then deploy:
 #
 #     (umask 077; orrery keygen >encrypt)
-#     (umask 077; orrery token create ops --scope admin --file api-token >token)
+#     (umask 077; orrery token create ops --role admin --file api-token >token)
 #     kubectl create secret generic orrery --from-file=encrypt --from-file=api-token
 #     kubectl apply -k deploy/kubernetes
 #     kubectl rollout status statefulset/orrery

@@ -25,7 +25,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.member }} of {{ $labels.job }} has failed"
-          description: Restart it, or remove it with `orrery member remove {{ $labels.member }}`.
+          description: Restart it, or remove it with `orrery member delete {{ $labels.member }}`.
 
       - alert: OrreryServerBehind
         expr: max by (job) (orrery_state_index offset 1m) - on (job) group_right () orrery_state_index > 0
@@ -92,11 +92,36 @@ groups:
           description: "`orrery status` names them. Add the missing year, or their jobs will run on holidays, or not at all."
 
       - alert: OrreryJobFailing
-        expr: max by (job, job_name) (orrery_job_failing) == 1
+        expr: |
+          max by (job, job_name) (orrery_job_failing) == 1
+            unless on (job, job_name) orrery_job_attention{kind=~"failed|paused"} == 0
         labels: {severity: warning}
         annotations:
           summary: "The last execution of {{ $labels.job_name }} failed"
-          description: "`orrery execution list {{ $labels.job_name }}` lists its executions, and `orrery execution logs` shows their output. The alert resolves when the job succeeds or is disabled."
+          description: "`orrery execution why {{ $labels.job_name }}` shows the cause, and `orrery job retry {{ $labels.job_name }}` repairs it. The alert resolves when the job succeeds, is acknowledged or is disabled."
+
+      - alert: OrreryJobNeedsAttention
+        expr: |
+          max by (job, job_name, kind, cure, cure_job) (orrery_job_attention) == 1
+            unless on (job, job_name, kind) (orrery_job_attention{kind="failed"} and on (job, job_name) orrery_job_failing == 1)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.job_name }}
+            {{- if eq $labels.kind "late" }} is late for its finish_by
+            {{- else if eq $labels.kind "paused" }} was paused by its failures
+            {{- else if eq $labels.kind "failed" }} has bookings that failed
+            {{- else if eq $labels.kind "missed" }} missed a run
+            {{- else if eq $labels.kind "unplaced" }} has no member that can run it
+            {{- else if eq $labels.kind "stranded" }} is stranded behind {{ $labels.cure_job }}
+            {{- else if eq $labels.kind "waiting" }} has waited too long
+            {{- else }} has a {{ $labels.kind }} that does not work{{ end }}
+          description: >-
+            {{ if eq $labels.cure "retry" }}Run `orrery job retry {{ $labels.cure_job }}`.
+            {{ else if eq $labels.cure "retry_bookings" }}Run `orrery booking retry {{ $labels.cure_job }} --failed`.
+            {{ else if eq $labels.cure "run" }}Run `orrery job run {{ $labels.cure_job }}`.
+            {{ end }}`orrery job list --status attention` shows the cause and the cure, and `orrery job acknowledge {{ $labels.job_name }}` resolves the alert meanwhile.
 
       - alert: OrreryJobLate
         expr: |
@@ -116,6 +141,7 @@ groups:
             unless max by (job, job_name) (orrery_job_last_failure_timestamp_seconds) >= max by (job, job_name) (orrery_job_last_due_timestamp_seconds)
             and max by (job, job_name) (orrery_job_running) == 0
             and max by (job, job_name) (orrery_job_next_due_timestamp_seconds)
+            unless max by (job, job_name) (orrery_job_attention{kind=~"missed|unplaced"})
         for: 1h
         labels: {severity: warning}
         annotations:

@@ -106,6 +106,41 @@ tests:
       - {series: 'orrery_job_failing{job="orrery", instance="s1:8080", job_name="backup"}', values: '0 0 1x10'}
     promql_expr_test:
       - {eval_time: 5m, expr: 'ALERTS{alertname="OrreryJobFailing", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryJobFailing", alertstate="firing", severity="warning", job="orrery", job_name="backup"}', value: 1}]}
+  # a failure is acknowledged
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_job_failing{job="orrery", instance="s1:8080", job_name="backup"}', values: '1x20'}
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="backup", kind="failed", cure="retry", cure_job="backup"}', values: '1x9 0x10'}
+    promql_expr_test:
+      - {eval_time: 5m, expr: 'count by (alertname) (ALERTS{alertname=~"OrreryJob.*"})', exp_samples: [{labels: '{alertname="OrreryJobFailing"}', value: 1}]}
+      - {eval_time: 15m, expr: 'ALERTS{alertname=~"OrreryJob.*"}', exp_samples: []}
+  # each kind of attention fires
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="late", kind="late", cure="inspect", cure_job="late"}', values: '1x9 0x10'}
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="paused", kind="paused", cure="inspect", cure_job="paused"}', values: '1x9 0x10'}
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="failed", kind="failed", cure="inspect", cure_job="failed"}', values: '1x9 0x10'}
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="missed", kind="missed", cure="inspect", cure_job="missed"}', values: '1x9 0x10'}
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="unplaced", kind="unplaced", cure="inspect", cure_job="unplaced"}', values: '1x9 0x10'}
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="stranded", kind="stranded", cure="inspect", cure_job="stranded"}', values: '1x9 0x10'}
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="waiting", kind="waiting", cure="inspect", cure_job="waiting"}', values: '1x9 0x10'}
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="trigger", kind="trigger", cure="inspect", cure_job="trigger"}', values: '1x9 0x10'}
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="notification", kind="notification", cure="inspect", cure_job="notification"}', values: '1x9 0x10'}
+    promql_expr_test:
+      - {eval_time: 5m, expr: 'count(ALERTS{alertname="OrreryJobNeedsAttention", alertstate="firing"})', exp_samples: [{labels: '{}', value: 9}]}
+      - {eval_time: 15m, expr: 'ALERTS{alertname="OrreryJobNeedsAttention"}', exp_samples: []}
+  # that alert names the cause and the cure
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_job_attention{job="orrery", instance="s1:8080", job_name="load", kind="stranded", cure="retry", cure_job="enrich"}', values: '1x9'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: OrreryJobNeedsAttention
+        exp_alerts:
+          - exp_labels: {severity: warning, job: orrery, job_name: load, kind: stranded, cure: retry, cure_job: enrich}
+            exp_annotations:
+              summary: load is stranded behind enrich
+              description: Run `orrery job retry enrich`. `orrery job list --status attention` shows the cause and the cure, and `orrery job acknowledge load` resolves the alert meanwhile.
   # a job succeeds again
   - interval: 1m
     input_series:

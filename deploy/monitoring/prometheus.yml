@@ -1,7 +1,7 @@
 # Merge this into your Prometheus configuration. Scrape every member; all servers report the same job metrics.
 scrape_configs:
   - job_name: orrery # the cluster's name in the alerts and the dashboard
-    # Create the token with `orrery token create prometheus --scope read`. Omit this if the API has no tokens or
+    # Create the token with `orrery token create prometheus --role read --offline`. Omit this if the API has no tokens or
     # metrics-anonymous is set.
     authorization:
       credentials_file: /etc/prometheus/orrery.token

@@ -17,8 +17,11 @@ const (
 	// MaxScopes is the maximum number of defined scopes in a cluster. Every server holds them all.
 	MaxScopes = 1000
 
-	// MaxTokens is the maximum number of tokens and logins in a cluster, together.
+	// MaxTokens is the maximum number of tokens in a cluster.
 	MaxTokens = 10_000
+
+	// MaxLogins is the maximum number of logins. They do not count as tokens, so that no team can keep people out.
+	MaxLogins = 10_000
 
 	// MaxTokenLife is how long a token can be valid: those that nobody remembers still end.
 	MaxTokenLife = 366 * 24 * time.Hour
@@ -40,7 +43,16 @@ type Scope struct {
 	RunAs   []string          // "user" or "user:group" that su may choose, the default first; or AnyUser
 	Secrets []string          // secrets without a scope that its jobs may use
 
+	Quotas map[Quota]int64 // an absent one has no limit
+
+	// ReservesUsers keeps jobs outside the defined scopes off its users. It is not part of the definition: the state sets it
+	// in all clusters but those that an earlier release created.
+	ReservesUsers bool
+
 	Roles map[Role][]string // groups and email addresses, or Everyone
+
+	Pipelines  []Pipeline // runs of CI systems that have a role in it
+	ReadTokens []string   // tokens and pipelines of other scopes that have the role read in it, each "scope/name" or "scope/*"
 
 	Notify     []string // receivers that replace the members', each "NAME URL" or "NAME URL KEY"
 	NotifyWhen job.News // for jobs that set none; 0: the cluster's
@@ -55,6 +67,8 @@ func (s Scope) Validate() error { return cmp.Or(s.Problems()...) }
 func (s Scope) Problems() []error {
 	texts := slices.Concat(s.RunAs, s.Secrets, s.Notify, []string{s.OwnerEmail}, slices.Sorted(maps.Keys(s.Members)), slices.Sorted(maps.Values(s.Members)))
 	all := []error{CheckScopeName(s.Name), s.checkRunAs(), placement.CheckMemberTags(s.Members), job.ClusterNotify{When: s.NotifyWhen}.Validate(), job.CheckOwnerEmail(s.OwnerEmail)}
+	all, texts = append(all, s.checkPipelines(), s.checkReadTokens()), slices.Concat(texts, s.pipelineTexts(), s.ReadTokens)
+	all = append(all, s.checkQuotas()...)
 	for _, name := range s.Secrets {
 		if err := option.CheckSecretName(name); err != nil {
 			all = append(all, check.Within("secrets", err))
@@ -68,8 +82,8 @@ func (s Scope) Problems() []error {
 		}
 		texts = append(texts, s.Roles[role]...)
 	}
-	if s.Name == AllScopes && len(s.Members)+len(s.RunAs)+len(s.Secrets)+len(s.Notify)+len(s.OwnerEmail)+int(s.NotifyWhen) > 0 {
-		all = append(all, check.Valuef("scope", `"*": only takes admin, write, run and read; jobs without a scope follow the members' configuration`))
+	if s.Name == AllScopes && len(s.Members)+len(s.RunAs)+len(s.Secrets)+len(s.Quotas)+len(s.Notify)+len(s.OwnerEmail)+int(s.NotifyWhen) > 0 {
+		all = append(all, check.Valuef("scope", `"*": only takes admin, write, run and read, pipelines and read_tokens; jobs without a scope follow the members' configuration`))
 	}
 	return check.Failed(append(all, check.Definition("scope", s.Description, texts)))
 }
@@ -103,6 +117,11 @@ func (s Scope) checkRunAs() error {
 // AllowsAnyUser reports whether jobs run as their member allows.
 func (s Scope) AllowsAnyUser() bool { return slices.Contains(s.RunAs, AnyUser) }
 
+// RunsAsRoot reports whether one of the users is root. No member accepts that in its run-as.
+func (s Scope) RunsAsRoot() bool {
+	return slices.ContainsFunc(s.RunAs, func(entry string) bool { user, _, _ := strings.Cut(entry, ":"); return user == "root" || user == "0" })
+}
+
 // CheckJob returns an Error with code Invalid if a job asks for members or a user outside the scope.
 func (s Scope) CheckJob(j job.Job) error {
 	for _, key := range slices.Sorted(maps.Keys(s.Members)) {
@@ -110,8 +129,7 @@ func (s Scope) CheckJob(j job.Job) error {
 			return check.Valuef(check.Key("tags", key), "%s: the jobs of scope %s run on members with %s=%s", check.Quote(tag), s.Name, key, s.Members[key])
 		}
 	}
-	su := strings.TrimSpace(j.ExecutorConfig["su"])
-	if su != "" && j.Executor == option.ExecutorShell && !s.AllowsAnyUser() && !slices.Contains(s.RunAs, su) {
+	if su := suOf(&j); su != "" && !s.AllowsAnyUser() && !slices.Contains(s.RunAs, su) {
 		return check.Invalidf("su %s: the jobs of scope %s run as %s", check.Quote(su), s.Name, check.OrList(s.RunAs))
 	}
 	return nil
@@ -161,9 +179,9 @@ func (s *Scope) Confine(j *job.Job) *placement.Confinement {
 		return nil
 	}
 	c := &placement.Confinement{Scope: s.Name, Members: s.Members}
-	switch su := strings.TrimSpace(j.ExecutorConfig["su"]); {
+	switch su := suOf(j); {
 	case s.AllowsAnyUser():
-	case j.Executor == option.ExecutorShell && slices.Contains(s.RunAs, su):
+	case slices.Contains(s.RunAs, su):
 		c.User = su
 	default:
 		c.User = s.RunAs[0]
@@ -183,6 +201,18 @@ func (s *Scope) Notifies(c job.ClusterNotify) job.ClusterNotify {
 		c.Before = c.Before || slices.ContainsFunc(s.Notify, monitors)
 	}
 	return c
+}
+
+// NotifySecrets returns the names of the secrets that Notify refers to.
+func (s Scope) NotifySecrets() (names []string) {
+	for _, line := range s.Notify {
+		for field := range strings.FieldsSeq(line) {
+			if name, ok := strings.CutPrefix(field, "secret://"); ok && option.CheckSecretName(name) == nil && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 // monitors reports whether a line of Notify names a service that tracks every execution itself.

@@ -119,6 +119,15 @@ type Result struct {
 	Truncated bool   // the output was longer
 
 	Results map[string]string // see ParseResults; nil: none
+	Handed  *Handed           // nil: no job runs after it, or its member is of an earlier release
+}
+
+// Handed is what only the jobs after an attempt get.
+type Handed struct {
+	Output []byte            // at most MaxChainOutput bytes; nil: the same as in the Result
+	Stdout []byte            // the end of that stream alone; nil: the same as Output
+	Cut    bool              // that stream was longer
+	Sealed map[string][]byte // by path, the results that are masked, and their masked parts
 }
 
 // MaxOutputTail is how many bytes of output a record keeps: enough for the error message, and

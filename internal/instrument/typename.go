@@ -11,13 +11,14 @@ var domainType = regexp.MustCompile(`\b(?:check|instrument|execution|schedule|op
 
 // renamed lists the types that package orrery exports under another name.
 var renamed = map[string]string{
-	"execution.ID":  "ExecutionID",
-	"schedule.Spec": "ScheduleSpec",
-	"option.Set":    "OptionSet",
-	"option.Kind":   "OptionKind",
-	"option.Values": "OptionValues",
-	"pause.Plan":    "PausePlan",
-	"pause.Window":  "PauseWindow",
+	"execution.ID":    "ExecutionID",
+	"schedule.Spec":   "ScheduleSpec",
+	"option.Set":      "OptionSet",
+	"option.Kind":     "OptionKind",
+	"option.Values":   "OptionValues",
+	"placement.Users": "ScopeUsers",
+	"pause.Plan":      "PausePlan",
+	"pause.Window":    "PauseWindow",
 }
 
 // TypeName returns the name of a type as traces and recordings write it. It is the name that Go prints, except

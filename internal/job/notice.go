@@ -2,7 +2,11 @@ package job
 
 import (
 	"encoding/json"
+	"maps"
 	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,6 +39,10 @@ type Notice struct {
 	ExitCode  int    // 0 only for a success or a start; 255: unknown
 	Date      string // that the run is for, such as 2027-05-06; "": none
 
+	Values *Values // the run's parameters; nil: none. Templates write {{.Values}} or {{.Values.NAME}}
+	Key    string  // of the booking, call, message or file that started it or its chain; "": none
+	File   string  // the path of that file
+
 	// Only with the kind late:
 	FinishBy    time.Time // the promised end
 	ExpectedEnd time.Time // zero: none is expected, as the culprit has failed or is not due
@@ -55,6 +63,46 @@ func (n Notice) LateText(zone *time.Location) string {
 	return text
 }
 
+// shownValues are values by name. They print as one line.
+type shownValues map[string]string
+
+func (v shownValues) String() string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		text := v[name]
+		if quoted := strconv.Quote(text); text == "" || strings.ContainsAny(text, " ,") || len(quoted) != len(text)+2 {
+			text = quoted
+		}
+		all = append(all, name+"="+text)
+	}
+	return strings.Join(all, ", ")
+}
+
+// shownValues returns the run's values, with secret ones masked.
+func (n Notice) shownValues() shownValues {
+	shown := shownValues{}
+	if n.Values == nil {
+		return shown
+	}
+	for _, v := range *n.Values {
+		if shown[v.Name] = v.Text; v.Secret {
+			shown[v.Name] = option.Redacted
+		}
+	}
+	return shown
+}
+
+// ValuesText returns the run's values in one line, with secret ones masked, or "".
+func (n Notice) ValuesText() string { return n.shownValues().String() }
+
+// originField matches the use of a field that earlier releases do not have.
+var originField = regexp.MustCompile(`\{\{[^}]*\.(?:Values|Key|File)\b`)
+
+// NamesOrigin reports whether the webhook's templates use the values, key or file of a run.
+func (h Webhook) NamesOrigin() bool {
+	return slices.ContainsFunc(append(slices.Collect(maps.Values(h.Headers)), h.URL, h.Payload), originField.MatchString)
+}
+
 // noticeFields are the field names that templates can use.
 var noticeFields = func() (names []string) {
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[Notice]()) {
@@ -63,7 +111,7 @@ var noticeFields = func() (names []string) {
 	return names
 }()
 
-// summary is the default body: all fields except the report; members, date and those of late only if set.
+// summary is the default body: all fields except the report; members, date, values, key, file and those of late only if set.
 func (n Notice) summary() string {
 	instant := func(t time.Time) any {
 		if t.IsZero() {
@@ -81,6 +129,15 @@ func (n Notice) summary() string {
 	}
 	if n.Date != "" {
 		all["date"] = n.Date
+	}
+	if values := n.shownValues(); len(values) > 0 {
+		all["values"] = values
+	}
+	if n.Key != "" {
+		all["key"] = n.Key
+	}
+	if n.File != "" {
+		all["file"] = n.File
 	}
 	if !n.FinishBy.IsZero() {
 		all["finish_by"], all["expected_end"], all["culprit"], all["path"] = n.FinishBy, instant(n.ExpectedEnd), n.Culprit, n.Path

@@ -46,6 +46,9 @@ func (j Job) optionProblems() iter.Seq[error] {
 		if err := j.checkParamsInOptions(); err != nil && !yield(err) {
 			return
 		}
+		if err := j.checkArguments(); err != nil && !yield(check.Within("executor_config", err)) {
+			return
+		}
 		for _, name := range slices.Sorted(maps.Keys(j.Processors)) {
 			if set, ok := option.OfProcessor(name); ok {
 				for err := range option.Problems(set, j.Processors[name]) {

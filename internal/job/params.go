@@ -30,6 +30,9 @@ type Param struct {
 	Secret  bool     // its value is sealed and masked
 	About   string
 
+	// Position orders the parameters for people, as their author did. Those with the same one go by name.
+	Position uint32
+
 	// From is the path to the value in a call, a message or the results of a needed job, such as
 	// head_commit.id, items.0 or import.rows. "" is the parameter's name, "." the whole body.
 	From string
@@ -71,19 +74,44 @@ const unfitKey = ""
 // the sender cannot be refused.
 func Unfit(err error) Given { return Given{Values: map[string]string{unfitKey: err.Error()}} }
 
-// Names returns the names in order.
+// Unfit returns the text of the error that the values of [Unfit] hold, or "" for other values.
+func (g Given) Unfit() string { return g.Values[unfitKey] }
+
+// List returns the values by name. Those of [Unfit] are none.
+func (g Given) List() (all Values) {
+	for name, text := range g.Values {
+		if name != unfitKey {
+			all = append(all, Value{Name: name, Text: text, Source: SourceGiven})
+		}
+	}
+	for name, sealed := range g.Sealed {
+		all = append(all, Value{Name: name, Sealed: sealed, Secret: true, Source: SourceGiven})
+	}
+	slices.SortFunc(all, func(a, b Value) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// Names returns the names, sorted.
 func (ps Params) Names() []string { return slices.Sorted(maps.Keys(ps)) }
 
 // Check reports the first value that is unknown, missing or wrong, as an Error with code Invalid.
 // It shows no secret value.
 func (ps Params) Check(given Given) error {
+	if err := ps.CheckNames(given); err != nil {
+		return err
+	}
+	_, err := ps.Resolve(given, Given{}, nil)
+	return err
+}
+
+// CheckNames is the part of Check that reports unknown values.
+func (ps Params) CheckNames(given Given) error {
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(given.Values)), slices.Sorted(maps.Keys(given.Sealed))) {
 		if _, declared := ps[name]; !declared {
 			return ps.unknown(name)
 		}
 	}
-	_, err := ps.Resolve(given, Given{}, nil)
-	return err
+	return nil
 }
 
 func (ps Params) unknown(name string) error {
@@ -234,6 +262,32 @@ func (j Job) checkParamsInOptions() error {
 	return nil
 }
 
+// warnParams warns of parameters that get another value than they seem to, or none.
+func (j Job) warnParams() (all []string) {
+	for _, name := range j.Params.Names() {
+		p := j.Params[name]
+		if p.Type == ParamText && p.Choices == nil && option.EndsPath(j.ExecutorConfig, name) &&
+			slices.ContainsFunc(j.Triggers, func(t Trigger) bool { return t.Kind != option.TriggerFile }) {
+			all = append(all, "params."+name+": it ends the path of the url, so a caller can choose the route with a value such as 42/delete; give it a type or choices")
+		}
+		first, _, isPath := strings.Cut(p.From, ".")
+		switch {
+		case len(j.Needs) == 0:
+		case p.From == "" && name == "output":
+			all = append(all, "params.output: gets what "+j.Needs[0].Job+" has printed, not a value of the chain's first run; rename it, or write from: "+j.Needs[0].Job+".output")
+		case isPath && first != "" && first != "output" && j.Triggers == nil && !slices.ContainsFunc(j.Needs, func(n Need) bool { return strings.HasPrefix(p.From, n.Job+".") }):
+			all = append(all, "params."+name+".from: "+check.Shorten(first)+" is not in needs; if it is a result, write from: "+j.Needs[0].Job+"."+check.Shorten(p.From))
+		}
+	}
+	if _, declared := j.Params["path"]; !declared && pathVariable.MatchString(j.ExecutorConfig["command"]) &&
+		slices.ContainsFunc(j.Triggers, func(t Trigger) bool { return t.Kind == option.TriggerFile }) {
+		all = append(all, "command: $path is empty; to get the name of the file, write params: {path: {}}")
+	}
+	return all
+}
+
+var pathVariable = regexp.MustCompile(`\$\{?path\b`)
+
 // warnSecondShell warns of a value that becomes part of a script, where it can run as code. Only
 // free text can.
 func (j Job) warnSecondShell() []string {
@@ -241,5 +295,33 @@ func (j Job) warnSecondShell() []string {
 	if len(free) == 0 || j.Executor != option.ExecutorShell && j.Executor != option.ExecutorDocker {
 		return nil
 	}
+	if option.HasArguments(j.Executor, j.ExecutorConfig) {
+		return option.WarnScriptArgument(j.ExecutorConfig, free)
+	}
 	return option.WarnSecondShell(j.ExecutorConfig["command"], free)
+}
+
+// HasArguments reports whether the job is a container with args or an entrypoint.
+func (j Job) HasArguments() bool {
+	return !j.Legacy && option.HasArguments(j.Executor, j.ExecutorConfig)
+}
+
+// AttemptOptions returns the options to send to a member: one whose release would ignore some of them fails to start.
+func (j Job) AttemptOptions() map[string]string {
+	if !j.HasArguments() {
+		return j.ExecutorConfig
+	}
+	return option.Guard(j.ExecutorConfig)
+}
+
+// checkArguments rejects values that a container's arguments cannot have.
+func (j Job) checkArguments() error {
+	if !j.HasArguments() {
+		return nil
+	}
+	isSecret := map[string]bool{}
+	for name, p := range j.Params {
+		isSecret[name] = p.Secret
+	}
+	return option.CheckFilledIn(j.ExecutorConfig, isSecret)
 }

@@ -151,6 +151,43 @@ func TestValuesOfACall(t *testing.T) {
 	}
 }
 
+func TestParametersThatGetAnotherValueAreWarnedOf(t *testing.T) {
+	chained := func(name, from string) Job {
+		return Job{Needs: []Need{{Job: "load"}}, Params: Params{name: {From: from}}}
+	}
+	watching := func(params Params) Job {
+		return Job{Triggers: []Trigger{{Kind: option.TriggerFile}}, Params: params, ExecutorConfig: valueMap{"command": `wc "${path}"`}}
+	}
+	for _, c := range []struct {
+		job  Job
+		want string
+	}{
+		{chained("output", ""), "write from: load.output"},
+		{chained("output", "load.output"), ""},
+		{chained("n", "nosuch.n"), "nosuch is not in needs"},
+		{chained("n", "output.n"), ""},
+		{watching(nil), "$path is empty"},
+		{watching(Params{"path": {}}), ""},
+	} {
+		if got := strings.Join(c.job.warnParams(), ""); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%v: got %q, want %q", c.job.Params, got, c.want)
+		}
+	}
+}
+
+func TestAValueDoesNotChooseTheRoute(t *testing.T) {
+	for address, want := range map[string]string{
+		`https://h/c/{{param "v"}}/orders`:        "parameter v puts / into the middle of its path",
+		`{{secret "base"}}/c/x{{param "v"}}/?a=b`: "parameter v puts / into the middle of its path",
+		`https://h/files/{{param "v"}}?to=/x`:     "",
+		`https://h/c?v={{param "v"}}&to=/x`:       "",
+		`https://{{param "v"}}/orders`:            "",
+	} {
+		_, err := option.Fill(option.ExecutorHTTP, valueMap{"url": address}, valueMap{"base": "https://h"}, valueMap{"v": "42/delete"})
+		wantProblem(t, err, want)
+	}
+}
+
 func TestResultsAreLinesOrOneObject(t *testing.T) {
 	for content, want := range map[string]valueMap{
 		"":                                  nil,
@@ -333,5 +370,57 @@ func TestPasswordsOfTriggersAreHidden(t *testing.T) {
 	wantProblem(t, j.CheckShown(), "")
 	if !slices.Equal(j.SecretNames(), []string{"github", "nats"}) || !slices.Equal(j.CallSecrets(), []string{"github"}) {
 		t.Errorf("secrets %q, of calls %q", j.SecretNames(), j.CallSecrets())
+	}
+}
+
+func TestHideResults(t *testing.T) {
+	mask := func(text string, more []string) string {
+		for _, secret := range append(more, "hunter2") {
+			if len(secret) >= 6 {
+				text = strings.ReplaceAll(text, secret, "[redacted]")
+			}
+		}
+		return text
+	}
+	results := map[string]string{"rows": "12", "url": "a:hunter2@b", "pin": "12", "conn": `{"port":1,"key":"abcdefg"}`, "bad": `{"hunter2":1}`}
+	shown, hidden := HideResults(results, []string{"pin", "conn.key", "absent"}, mask)
+	if got := fmt.Sprint(shown); got != `map[bad:{"[redacted]":1} conn:{"port":1,"key":"[redacted]"} pin:[redacted] rows:12 url:a:[redacted]@b]` {
+		t.Errorf("shown: %s", got)
+	}
+	if got := fmt.Sprint(hidden); got != `map[bad:{"hunter2":1} conn:{"port":1,"key":"abcdefg"} conn.key:abcdefg pin:12 url:a:hunter2@b]` {
+		t.Errorf("hidden: %s", got)
+	}
+	deep := strings.Repeat("[", 2000) + `"hunter2"` + strings.Repeat("]", 2000)
+	if _, hidden = HideResults(map[string]string{"a": deep}, nil, mask); sizeOf(hidden) > maxHiddenBytes || hidden["a"] != deep {
+		t.Errorf("%d bytes are hidden", sizeOf(hidden))
+	}
+}
+
+func TestAChangedResultFailsItsRun(t *testing.T) {
+	parent := Parent{
+		Job: "a", Outcome: execution.OutcomeSucceeded, Output: []byte(`{"token":"[redacted]"}`),
+		Results: map[string]string{"url": "a:[redacted]@b", "conn": "[redacted]", "pin": "[redacted]"}, Sealed: map[string][]byte{"pin": {1}},
+	}
+	none := ""
+	for want, params := range map[string][]Param{
+		"only jobs of the same scope": {{From: "url"}, {From: "conn.port", Default: &none}},
+		"write it to $ORRERY_RESULTS": {{From: "a.output.token"}},
+		"type cannot be checked":      {{From: "pin", Type: ParamNumber}},
+		"<nil>":                       {{From: "a.output"}, {From: "pin"}, {From: "pin", Type: ParamNumber, Secret: true}, {From: "output.id", Default: &none}},
+	} {
+		for _, p := range params {
+			if _, err := (Params{"v": p}).Resolve(Given{}, Given{}, []Parent{parent}); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%+v: got %v, want %s", p, err, want)
+			}
+		}
+	}
+}
+
+func TestAValueThatEndsAPathIsWarnedOf(t *testing.T) {
+	for url, want := range map[string]int{`http://h/c/{{param "v"}}`: 1, `http://h/c/{{param "v"}}/orders`: 0, `http://h/c?v={{param "v"}}`: 0} {
+		j := Job{Params: Params{"v": {}}, Triggers: []Trigger{{Kind: option.TriggerCall}}, ExecutorConfig: map[string]string{"url": url}}
+		if got := j.warnParams(); len(got) != want {
+			t.Errorf("%s: %q", url, got)
+		}
 	}
 }

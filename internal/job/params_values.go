@@ -2,12 +2,12 @@ package job
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
@@ -76,17 +76,6 @@ func withEntry[V any](m map[string]V, key string, value V) map[string]V {
 	return m
 }
 
-// Parent is an ended run of a needed job. Besides its Results it has the results exit_code,
-// outcome and output.
-type Parent struct {
-	Job       string
-	Execution execution.ID
-	Outcome   execution.Outcome
-	ExitCode  int
-	Output    []byte
-	Results   map[string]string
-}
-
 // CheckDeclared returns an error with code Invalid if a given value has no parameter, as after an edit that has renamed it.
 func (ps Params) CheckDeclared(given Given) error {
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(given.Values)), slices.Sorted(maps.Keys(given.Sealed))) {
@@ -102,7 +91,7 @@ func (ps Params) CheckDeclared(given Given) error {
 // see [Params.CheckDeclared]. The error has code Invalid, and names the first
 // value that is missing or wrong.
 func (ps Params) Resolve(given, root Given, parents []Parent) (Values, error) {
-	if text, unfit := given.Values[unfitKey]; unfit {
+	if text := given.Unfit(); text != "" {
 		return nil, check.Invalidf("%s", text)
 	}
 	var all Values
@@ -111,7 +100,10 @@ func (ps Params) Resolve(given, root Given, parents []Parent) (Values, error) {
 		p, field := ps[name], "parameter "+name
 		v, found := given.value(name, SourceGiven)
 		if !found {
-			v, found = resultAt(p.path(name), parents)
+			var err error
+			if v, found, err = resultAt(p, p.path(name), parents); err != nil {
+				return nil, check.Invalidf("%s %v", field, err)
+			}
 		}
 		if !found {
 			v, found = root.value(name, SourceRoot)
@@ -148,50 +140,17 @@ func (g Given) value(name string, source ValueSource) (Value, bool) {
 	return Value{Text: text, Source: source}, found
 }
 
-// resultAt finds a result. A path that begins with the name of a parent refers only to that one;
-// of several such names, the longest counts.
-func resultAt(path string, parents []Parent) (Value, bool) {
-	named := ""
-	for _, p := range parents {
-		if len(p.Job) > len(named) && strings.HasPrefix(path, p.Job+".") {
-			named = p.Job
-		}
-	}
-	for _, p := range parents {
-		if named != "" && p.Job != named {
-			continue
-		}
-		if text, found := p.result(strings.TrimPrefix(path, named+".")); found {
-			return Value{Text: text, Source: SourceResult, Job: p.Job, Execution: p.Execution}, true
-		}
-	}
-	return Value{}, false
-}
-
-// result returns the result at a path, which may continue into JSON.
-func (p Parent) result(path string) (string, bool) {
-	all := map[string]string{
-		"exit_code": strconv.Itoa(p.ExitCode),
-		"outcome":   p.Outcome.String(),
-		"output":    strings.ToValidUTF8(strings.TrimRight(string(p.Output), "\r\n"), "\uFFFD"),
-	}
-	maps.Copy(all, p.Results)
-	return valueAt(all, path)
-}
-
 // valueAt follows a path from values into the JSON that they hold. Keys may contain dots, as the
 // names of members do: the longest that matches counts.
 func valueAt(values map[string]string, path string) (string, bool) {
-	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '.') {
-		text, found := values[path[:end]]
-		switch {
-		case found && end == len(path):
-			return text, true
-		case found:
-			return valueAt(elementsOf([]byte(text)), path[end+1:])
-		}
+	switch name := resultOf(values, path); name {
+	case "":
+		return "", false
+	case path:
+		return values[name], true
+	default:
+		return valueAt(elementsOf([]byte(values[name])), path[len(name)+1:])
 	}
-	return "", false
 }
 
 // elementsOf returns the members of a JSON object by name, or the elements of a list by index.
@@ -252,30 +211,57 @@ func ParseValues(body []byte) (map[string]string, error) {
 // wholeBody is the path of a whole call or message.
 const wholeBody = "."
 
+// MaxKeptBody is the size in bytes up to which the body of a call or a message is kept for a retry.
+const MaxKeptBody = 64 << 10
+
 // Extract returns the values in the body of a call or a message, checked as by Check. Other fields
 // are ignored. The body must be JSON or empty, unless a parameter takes all of it or there are none.
-func (ps Params) Extract(body []byte) (values map[string]string, err error) {
+func (ps Params) Extract(body []byte) (map[string]string, error) {
+	return ps.ExtractWith(body, Given{})
+}
+
+// ExtractWith is Extract for a retry, in which the given values take the place of those in the body.
+// They are checked too, but not returned.
+func (ps Params) ExtractWith(body []byte, given Given) (values map[string]string, err error) {
 	if len(ps) == 0 {
 		return nil, nil
 	}
 	fields, readable := elementsOf(body), json.Valid(body) || len(bytes.TrimSpace(body)) == 0
-	for name, p := range ps {
-		if p.From == wholeBody && len(body) > 0 {
+	var missing error
+	for _, name := range ps.Names() {
+		p := ps[name]
+		if _, replaced := given.value(name, SourceGiven); replaced {
+			readable = true
+		} else if p.From == wholeBody && len(body) > 0 {
 			values, readable = withEntry(values, name, string(body)), true
 		} else if text, found := valueAt(fields, p.path(name)); found {
 			values = withEntry(values, name, text)
+		} else if p.Default == nil && missing == nil {
+			missing = check.Invalidf("parameter %s: missing: expected %s at %s in the body", name, p.expected(), check.Shorten(p.path(name)))
 		}
 	}
 	if !readable {
 		return nil, check.Invalidf("parameters: the body is not JSON; send JSON, or declare a parameter with from: . to get it as text")
 	}
-	for _, name := range ps.Names() {
-		if _, found := values[name]; !found && ps[name].Default == nil {
-			return nil, check.Invalidf("parameter %s: missing: expected %s at %s in the body", name, ps[name].expected(), check.Shorten(ps[name].path(name)))
-		}
-	}
-	if err := ps.Check(Given{Values: values}); err != nil {
+	if err := cmp.Or(missing, ps.Check(Given{Values: values}.With(given))); err != nil {
 		return nil, err
 	}
 	return values, nil
+}
+
+// With returns the values of g and other. Of two with one name, that of other counts.
+func (g Given) With(other Given) Given {
+	kept := slices.DeleteFunc(g.List(), func(v Value) bool {
+		_, replaced := other.value(v.Name, SourceGiven)
+		return replaced
+	})
+	return append(kept, other.List()...).Given()
+}
+
+// Declared returns the given values that have a parameter.
+func (ps Params) Declared(g Given) Given {
+	return slices.DeleteFunc(g.List(), func(v Value) bool {
+		_, declared := ps[v.Name]
+		return !declared
+	}).Given()
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // ResultsVariable names the variable with the path of the file to which a command writes its results.
@@ -90,4 +91,46 @@ func MergeResults(byMember map[string]map[string]string) (merged map[string]stri
 		}
 	}
 	return merged, leftOut
+}
+
+// maxHiddenBytes bounds the paths and values that HideResults returns. A secret in JSON counts again for each level around it.
+const maxHiddenBytes = 4 * MaxValueBytes
+
+// HideResults returns results as they may be shown, and by path the values that differ there: whole results first, then
+// their parts, up to 100. secret are the paths of results that are secret although mask does not know them. mask
+// replaces the secrets that it knows, and more.
+func HideResults(results map[string]string, secret []string, mask func(text string, more []string) string) (shown, hidden map[string]string) {
+	var more []string
+	for _, path := range secret {
+		if text, found := valueAt(results, path); found {
+			more = append(more, text)
+		}
+	}
+	for name, text := range results {
+		shown = withEntry(shown, mask(name, nil), mask(text, more))
+	}
+	for _, path := range secret {
+		if text, _ := valueAt(shown, path); text != "" && text != option.Redacted && resultOf(results, path) != "" { // it is too short to be masked
+			shown[resultOf(results, path)] = option.Redacted
+		}
+	}
+	type part struct{ path, text string }
+	var parts []part
+	add := func(prefix string, values map[string]string) {
+		for _, name := range slices.Sorted(maps.Keys(values)) {
+			path := prefix + name
+			if text, found := valueAt(shown, path); (!found || text != values[name]) && mask(path, more) == path {
+				parts = append(parts, part{path, values[name]})
+			}
+		}
+	}
+	add("", results)
+	for i, size := 0, 0; i < min(len(parts), 2*MaxValues); i++ {
+		if size += len(parts[i].path) + len(parts[i].text); size > maxHiddenBytes {
+			break
+		}
+		hidden = withEntry(hidden, parts[i].path, parts[i].text)
+		add(parts[i].path+".", elementsOf([]byte(parts[i].text)))
+	}
+	return shown, hidden
 }

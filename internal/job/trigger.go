@@ -1,6 +1,8 @@
 package job
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"maps"
 	"slices"
 	"strings"
@@ -34,6 +36,24 @@ func CheckBookingKey(key string) error {
 		return check.Invalidf("key %s: expected 1 to %d bytes of printable text, such as customer-42", check.Quote(key), MaxBookingKey)
 	}
 	return nil
+}
+
+const (
+	fileKeyPrefix = "file-"
+	fileKeyBytes  = 16
+)
+
+// FileKey returns the key under which the file with an identity is booked.
+func FileKey(identity []byte) string {
+	sum := sha256.Sum256(identity)
+	return fileKeyPrefix + hex.EncodeToString(sum[:fileKeyBytes])
+}
+
+// IsFileKey reports whether a key has the form that [FileKey] returns.
+func IsFileKey(key string) bool {
+	digits, found := strings.CutPrefix(key, fileKeyPrefix)
+	sum, err := hex.DecodeString(digits)
+	return found && err == nil && len(sum) == fileKeyBytes
 }
 
 // Equal reports whether two triggers are written alike.

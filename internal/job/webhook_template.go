@@ -84,7 +84,7 @@ type outputState struct {
 func parseTemplate(name, text string, at escaping) (*hookTemplate, error) {
 	f := &hookTemplate{name: name, escaping: at, walked: templateWalk{name: name}}
 	var err error
-	if f.template, err = template.New(name).Funcs(f.functions()).Parse(text); err != nil {
+	if f.template, err = template.New(name).Option("missingkey=zero").Funcs(f.functions()).Parse(text); err != nil {
 		return nil, templateError(name, err)
 	}
 	if f.walked.list(f.template.Tree.Root, true); f.walked.err == nil && len(f.template.Templates()) > 1 {
@@ -116,7 +116,8 @@ func (f *hookTemplate) execute(n Notice, repair bool) (string, error) {
 	data := struct {
 		Notice
 		Success textBool
-	}{n, textBool(n.Success)}
+		Values  shownValues
+	}{n, textBool(n.Success), n.shownValues()}
 	if err := f.template.Execute(f, data); err != nil {
 		return "", templateError(f.name, err)
 	}
@@ -213,6 +214,8 @@ func (f *hookTemplate) spend(values ...any) error {
 		f.spent += 16 // for the work of each call
 		if v := reflect.ValueOf(value); v.Kind() == reflect.String {
 			f.spent += v.Len()
+		} else if all, is := value.(shownValues); is {
+			f.spent += len(all.String())
 		}
 	}
 	if f.spent > maxSpent {
@@ -328,7 +331,7 @@ const (
 // templateTypes keeps the names of our types in the errors of text/template as all releases write them. Such
 // an error may be a stored answer, on which servers of different releases must agree.
 var templateTypes = strings.NewReplacer(
-	" job.Notice", " orrery.Notice", " job.textBool", " orrery.textBool", " job.secretText", " orrery.secretText", " job.rawJSON", " orrery.rawJSON",
+	"; Values job.shownValues", "", " job.Notice", " orrery.Notice", " job.textBool", " orrery.textBool", " job.secretText", " orrery.secretText", " job.rawJSON", " orrery.rawJSON",
 )
 
 // templateError rewrites a template error for users.
@@ -512,6 +515,7 @@ var sampleNotices = func() []Notice {
 			NodeName: name, Output: strings.Repeat(name, execution.MaxOutputTail/len(name)),
 			Kind: "after", Execution: uint64(exit), Outcome: how.String(), Reason: name, Cause: name, Due: began, Members: name, Attempt: exit, ExitCode: exit,
 			Date: began.Format(time.DateOnly), FinishBy: began, ExpectedEnd: began.Add(time.Hour), Culprit: name, Path: name,
+			Values: &Values{{Name: name, Text: name}}, Key: name, File: name,
 		}
 	}
 	return []Notice{{}, of("a", execution.OutcomeSucceeded, 0), of("bc", execution.OutcomeFailed, 1)}

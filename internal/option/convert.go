@@ -26,11 +26,23 @@ func TextOf(name string, value any) (string, error) {
 	case KindVariables:
 		return variablesText(value)
 	case KindCommand:
-		return listText(value, func(words []string) string { return shellquote.Join(words...) })
+		return listText(value, joinWords)
 	case KindCodes, KindServers, KindURL, KindMounts: // may be several
 		return listText(value, func(words []string) string { return strings.Join(words, ",") })
 	}
 	return CompactJSON(value)
+}
+
+// joinWords returns a command that consists of exactly these words, with or without a shell.
+func joinWords(words []string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = shellquote.Join(word)
+		if strings.HasPrefix(word, "#") || strings.Contains(word, "\r") { // a comment, and part of a Windows line ending
+			quoted[i] = "'" + strings.NewReplacer("'", `'\''`, "\r", "\r''").Replace(word) + "'"
+		}
+	}
+	return strings.Join(quoted, " ")
 }
 
 // kindNamed returns the kind of options with this name, for any executor.
@@ -40,7 +52,7 @@ var kindsByName = func() map[string]Kind {
 	kinds := map[string]Kind{}
 	for _, s := range slices.Concat(executorSets, processorSets) {
 		for _, o := range s.Options {
-			if kinds[o.Name] == KindText {
+			if kinds[o.Name] == KindText && o.Kind != KindArguments { // plugins have options of those names too
 				kinds[o.Name] = o.Kind
 			}
 		}

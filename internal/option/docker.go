@@ -14,8 +14,10 @@ const ExecutorDocker = "docker"
 
 var dockerSet = &Set{Name: ExecutorDocker, About: "runs a container with Docker or Podman", together: checkContainer, warnings: warnContainer, Options: []Option{
 	{Name: "image", Required: true, About: "image to run, such as registry.example.com/report:3", Also: []string{"container"}},
-	{Name: "command", Kind: KindCommand, About: "command, or arguments of the image's entrypoint, split into words as a shell would (default: the image's)", Also: []string{"cmd", "args", "script", "run"}},
-	{Name: "shell", Kind: KindShell, With: []string{"command"}, About: "run the command in the image's shell instead of its entrypoint; a path such as /bin/bash selects the shell (default: only if the command uses shell syntax)", Also: []string{"entrypoint"}},
+	{Name: "command", Kind: KindCommand, About: "command, or arguments of the image's entrypoint, split into words as a shell would (default: the image's)", Also: []string{"cmd", "script", "run"}},
+	{Name: "args", Kind: KindArguments, Not: []string{"command"}, About: "arguments of the entrypoint, in which parameters such as $customer and variables such as $ORRERY_DATE are filled in without a shell", Also: []string{"arguments", "argv"}},
+	{Name: "entrypoint", Kind: KindArguments, Not: []string{"shell"}, About: "program and first arguments, filled in like args; it replaces the image's entrypoint and command"},
+	{Name: "shell", Kind: KindShell, With: []string{"command"}, About: "run the command in the image's shell instead of its entrypoint; a path such as /bin/bash selects the shell (default: only if the command uses shell syntax)"},
 	{Name: "env", Kind: KindVariables, About: "additional environment variables", Also: []string{"environment", "vars", "variables"}},
 	{Name: "cwd", Kind: KindPath, About: "working directory in the container (default: the image's)", Also: []string{"dir", "workdir", "working_dir"}},
 	{Name: "user", About: "user, or user:group, in the container (default: the image's)", Also: []string{"su", "uid", "run_as"}},

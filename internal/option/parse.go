@@ -40,6 +40,7 @@ const (
 	KindStatuses
 	KindMounts
 	KindDecimal
+	KindArguments
 )
 
 // optionForms describe the accepted values, by kind.
@@ -65,6 +66,7 @@ var optionForms = [...]string{
 	KindStatuses:  "comma-separated gRPC statuses, by name or number: OK, 5",
 	KindMounts:    "comma-separated SOURCE:TARGET[:OPTIONS], or a list",
 	KindDecimal:   "number such as 0.5",
+	KindArguments: "list of arguments, or a line of them",
 }
 
 // Form briefly describes the values that the option accepts.
@@ -80,7 +82,7 @@ func (k Kind) form() string { return optionForms[k] }
 // secretive reports whether values may contain a password. Errors do not show them.
 func (k Kind) secretive() bool {
 	switch k {
-	case KindText, KindURL, KindHeaders, KindVariables, KindBase64, KindServers, KindJSON, KindCommand:
+	case KindText, KindURL, KindHeaders, KindVariables, KindBase64, KindServers, KindJSON, KindCommand, KindArguments:
 		return true
 	}
 	return false
@@ -122,6 +124,8 @@ func (o *Option) check(text string) error {
 		_, err = parseMounts(text)
 	case KindDecimal:
 		_, err = parseDecimal(text)
+	case KindArguments:
+		_, err = parseArguments(text)
 	case KindHeaders:
 		_, err = parseHeaders(text)
 	case KindVariables:

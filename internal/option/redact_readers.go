@@ -16,6 +16,9 @@ func ForReaders(name, value string) string {
 // HideArguments returns a command without the words that are not known to be harmless, and the value of any
 // other option unchanged.
 func HideArguments(option, value string) string {
+	if option == "args" || option == "entrypoint" {
+		return Hide(value)
+	}
 	if kindNamed(option) != KindCommand {
 		return value
 	}

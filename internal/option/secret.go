@@ -195,9 +195,9 @@ func FillSecrets(executor string, config, secrets map[string]string) (map[string
 }
 
 // Fill is FillSecrets that also replaces references to the given parameters. A value that
-// would lead out of its folder in an address is an Error with code Invalid.
+// would lead out of its folder in an address, or to another route, is an Error with code Invalid.
 func Fill(executor string, config, secrets, params map[string]string) (map[string]string, error) {
-	filled, err := fillOptions(executor, config, func(name string) (string, error) {
+	values := func(name string) (string, error) {
 		param, isParam := strings.CutPrefix(name, SealedName(""))
 		if !isParam {
 			return SecretsIn(secrets)(name)
@@ -206,11 +206,44 @@ func Fill(executor string, config, secrets, params map[string]string) (map[strin
 			return value, nil
 		}
 		return "", errNoParam
-	})
-	if err == nil && len(params) > 0 && climbs(filled["url"]) > climbs(config["url"]) {
+	}
+	filled, err := fillOptions(executor, config, values)
+	if err != nil {
+		return nil, err
+	}
+	if len(params) > 0 && climbs(filled["url"]) > climbs(config["url"]) {
 		return nil, check.Fieldf("url", "a parameter puts .. into its path")
 	}
-	return filled, err
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		if strings.Contains(params[name], "/") && isInnerSegment(config["url"], name, values) {
+			return nil, check.Fieldf("url", "parameter %s puts / into the middle of its path, which would choose another route", name)
+		}
+	}
+	return filled, nil
+}
+
+// isInnerSegment reports whether a parameter is in the path of an address, and another segment follows.
+func isInnerSegment(address, param string, values Lookup) bool {
+	after, _ := afterInPath(address, param, values)
+	return strings.Contains(after, "/")
+}
+
+// EndsPath reports whether a parameter is in the last segment of the option url, where a value may add segments.
+func EndsPath(config map[string]string, param string) bool {
+	after, found := afterInPath(config["url"], param, func(string) (string, error) { return "x", nil })
+	return found && !strings.Contains(after, "/")
+}
+
+// afterInPath returns what follows a parameter in the path of an address. Other values count, since one of them may be
+// the beginning of the address.
+func afterInPath(address, param string, values Lookup) (after string, found bool) {
+	const mark = "\x00"
+	address = strings.ReplaceAll(address, `{{param "`+param+`"}}`, mark)
+	address, _ = fillSecrets(address, referenceWithin, values, EscapeInURL) // the caller has them all
+	address = address[:strings.IndexAny(address+"?", "?#")]
+	_, path, _ := strings.Cut(strings.Replace(address, "://", "", 1), "/")
+	_, after, found = strings.Cut(path, mark)
+	return after, found
 }
 
 // climbs counts the segments .. in the path of an address.
@@ -221,6 +254,10 @@ func climbs(address string) int {
 
 func fillOptions(executor string, config map[string]string, values Lookup) (map[string]string, error) {
 	set, _ := OfExecutor(executor)
+	if pull, guarded := strings.CutPrefix(config["pull"], tooOld); guarded {
+		config = maps.Clone(config)
+		config["pull"] = pull
+	}
 	filled := maps.Clone(config)
 	for _, name := range slices.Sorted(maps.Keys(config)) {
 		kind := kindNamed(name)
@@ -242,7 +279,9 @@ func fillOptions(executor string, config map[string]string, values Lookup) (map[
 
 // takesSecrets reports whether a value may contain secrets. Commands may not: all users of the
 // machine can see them.
-func (k Kind) takesSecrets() bool { return k.secretive() && k != KindCommand }
+func (k Kind) takesSecrets() bool { return k.secretive() && !k.isCommand() }
+
+func (k Kind) isCommand() bool { return k == KindCommand || k == KindArguments }
 
 func (k Kind) fillSecrets(text string, form bool, values Lookup) (string, error) {
 	if !strings.Contains(text, "secret") && !strings.Contains(text, "{{param ") || !k.takesSecrets() {
@@ -328,6 +367,10 @@ func (o *Option) checkSecrets(text string) (string, error) {
 	switch {
 	case !mentionsSecret(text):
 		return text, nil
+	case o.Kind == KindArguments && strings.Contains(text, "{{param "):
+		return "", check.Fieldf(o.Name, "write a parameter as $customer, and the date as $ORRERY_DATE")
+	case o.Kind == KindArguments && (strings.Contains(text, "secret://") || referenceInJSON.MatchString(text)):
+		return "", check.Fieldf(o.Name, `every user of the machine could read a secret in an argument; put it in env, such as {"DB_PASSWORD": "secret://NAME"}`)
 	case o.Kind == KindCommand && strings.Contains(text, `{{param "`):
 		return "", check.Fieldf(o.Name, `a value could run as code there; use the variable of the parameter, such as "$customer", or "$ORRERY_DATE"`)
 	case o.Kind == KindCommand && (secretWhole.MatchString(text) || referenceInJSON.MatchString(text)):

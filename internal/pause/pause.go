@@ -155,7 +155,7 @@ func (p Pause) Warnings(cfg job.ClusterConfig, now time.Time) (all []string) {
 	starts := plan.starts.Preview(now, maxWindows)
 	for i := 1; i < len(starts); i++ {
 		if gap := starts[i].Due.Sub(starts[i-1].Due); gap <= p.For {
-			all = append(all, "for: lasts until the pause begins again after "+schedule.FormatDuration(gap)+", so nothing runs in between")
+			all = append(all, "for: each window lasts until the pause begins again after "+schedule.FormatDuration(gap)+", so nothing runs in between")
 			break
 		}
 	}

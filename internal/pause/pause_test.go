@@ -152,10 +152,10 @@ func TestInvalidPauses(t *testing.T) {
 
 func TestWarningsAndDescriptionsOfPauses(t *testing.T) {
 	for want, p := range map[string]Pause{
-		"for 4 hours at 01:00 on Sunday, Europe/Berlin | ":                                                         maintenance,
-		"until it is resumed | until: missing: the pause lasts until it is resumed":                                {},
-		"until 2020-01-01 00:00 UTC | pause: has no window after 2027-01-01T00:00:00Z":                             {Until: utc("2020-01-01 00:00")},
-		"for 1 hour every hour | for: lasts until the pause begins again after 1 hour, so nothing runs in between": {Schedule: "@hourly", For: time.Hour},
+		"for 4 hours at 01:00 on Sunday, Europe/Berlin | ":                                                                     maintenance,
+		"until it is resumed | until: missing: the pause lasts until it is resumed":                                            {},
+		"until 2020-01-01 00:00 UTC | pause: has no window after 2027-01-01T00:00:00Z":                                         {Until: utc("2020-01-01 00:00")},
+		"for 1 hour every hour | for: each window lasts until the pause begins again after 1 hour, so nothing runs in between": {Schedule: "@hourly", For: time.Hour},
 	} {
 		if got := pauses(p)[0].Describe() + " | " + strings.Join(p.Warnings(job.ClusterConfig{}, utc("2027-01-01 00:00")), "\n"); got != want {
 			t.Errorf("got  %q\nwant %q", got, want)

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
@@ -12,12 +13,38 @@ type Confinement struct {
 	Scope   string
 	Members map[string]string // tags that a member must have
 	User    string            // that the member's run-as must list, spelled alike; "": as the member allows
+
+	// Avoids has, for a job outside the defined scopes, the users that it must not run as. Then User is only the job's own
+	// choice, if it has one, and members are sent [Confinement.On].
+	Avoids Users
 }
 
 // Admits reports whether the job may run on a member.
 func (c *Confinement) Admits(m Candidate) bool {
-	return c == nil || !m.NoParams && c.hasTags(m.Tags) && c.hasUser(m)
+	switch {
+	case c == nil:
+		return true
+	case c.Avoids != nil:
+		user, owner := c.Avoids.choose(c.User, m)
+		return user != "" || owner == nil
+	}
+	return !m.NoParams && c.hasTags(m.Tags) && c.hasUser(m)
 }
+
+// On returns the confinement that a member must enforce, or nil if there is none. If the member is not admitted, it does
+// not admit itself either.
+func (c *Confinement) On(m Candidate) *Confinement {
+	if c == nil || c.Avoids == nil {
+		return c
+	}
+	if user, owner := c.Avoids.choose(c.User, m); owner != nil {
+		return &Confinement{User: cmp.Or(user, noUser)}
+	}
+	return nil
+}
+
+// noUser is in no run-as, whose entries have no commas.
+const noUser = ","
 
 func (c *Confinement) hasTags(tags map[string]string) bool {
 	for key, tag := range c.Members {
@@ -42,6 +69,9 @@ func (c *Confinement) Against(m Candidate) string {
 	switch {
 	case c.Admits(m):
 		return ""
+	case c.Avoids != nil:
+		_, owner := c.Avoids.choose(c.User, m)
+		return "would run it as " + check.Shorten(owner.User) + ", which is only for the jobs of scope " + owner.Scope
 	case !c.hasTags(m.Tags):
 		return "is not a member of scope " + c.Scope + ": it " + Placement{Tags: c.Members}.Against(m)
 	case m.NoParams:
@@ -56,6 +86,8 @@ func (c *Confinement) RunAs(member string) (string, error) {
 	switch {
 	case c == nil || c.User == "":
 		return member, nil
+	case c.User == noUser:
+		return "", check.Invalidf("the job has no defined scope, and this member's run-as lists only users of scopes for it")
 	case !c.hasUser(Candidate{RunAs: member}):
 		return "", check.Invalidf("the job runs as %s in scope %s, and this member's run-as does not list that user", check.Quote(c.User), c.Scope)
 	}

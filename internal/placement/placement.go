@@ -52,6 +52,7 @@ type Candidate struct {
 
 	RunAs        string // as configured: the users that it runs jobs as, comma-separated
 	UsersUnknown bool   // RunAs is not known, and taken to list every user
+	TagsLost     bool   // gossip has yet to bring its tags, so it may be any scope's member
 }
 
 // Count returns how many members an execution runs on if enough match; 0 means all that match.

@@ -16,7 +16,8 @@ import (
 type Resource struct {
 	Name        string // as for jobs
 	Description string
-	Capacity    int64 // 0 stops all jobs that use it
+	Capacity    int64  // 0 stops all jobs that use it
+	Scope       string // only its jobs may use it; "": all
 }
 
 // Resources that every member has.
@@ -48,7 +49,7 @@ func (r Resource) Problems() []error {
 	if BuiltinResource(r.Name) {
 		name = check.Valuef("resource", "%q: each member has its own; choose another name", r.Name)
 	}
-	return check.Failed([]error{name, check.Definition("description", r.Description, nil), checkAmount("capacity", r.Capacity, 0)})
+	return check.Failed([]error{name, check.Definition("description", r.Description, []string{r.Scope}), checkAmount("capacity", r.Capacity, 0)})
 }
 
 func checkAmount(field string, n, least int64) error {

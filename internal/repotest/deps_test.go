@@ -27,6 +27,7 @@ const module = "github.com/orrery-scheduler/orrery"
 var mayImport = map[string][]string{
 	"internal/check":      {},
 	"internal/instrument": {},
+	"internal/attention":  {"proto/orrerypb"},
 	"internal/gate":       {"internal/execution", "proto/orrerypb"},
 	"internal/execution":  {"internal/check"},
 	"internal/schedule":   {"internal/check", "internal/execution"},
@@ -40,7 +41,7 @@ var mayImport = map[string][]string{
 
 	"proto/orrerypb":         {},
 	"proto":                  {".", "proto/orrerypb"},
-	"store":                  {".", "internal/gate", "proto", "proto/orrerypb"},
+	"store":                  {".", "internal/attention", "internal/gate", "proto", "proto/orrerypb"},
 	"store/logtest":          {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest":        {".", "proto", "proto/orrerypb", "store"},
 	"actors":                 {".", "proto", "proto/orrerypb", "store"},

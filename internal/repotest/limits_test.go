@@ -78,7 +78,8 @@ var limits = []struct {
 	{"time for which an ended pause", "internal/pause", "PauseKept", inTime},
 	{"due times in a backfill", "internal/schedule", "MaxFires", inNumbers},
 	{"defined scopes", "internal/access", "MaxScopes", inNumbers},
-	{"tokens and logins", "internal/access", "MaxTokens", inNumbers},
+	{"tokens in a cluster", "internal/access", "MaxTokens", inNumbers},
+	{"logins in a cluster", "internal/access", "MaxLogins", inNumbers},
 	{"life of a token", "internal/access", "MaxTokenLife", inTime},
 	{"time for which an expired token", "store", "expiredKept", inTime},
 	{"logins of one person", "store", "loginsKept", inNumbers},
@@ -96,6 +97,7 @@ var limits = []struct {
 	{"`resources` of a member", "cmd/internal/agent/config", "maxResources", inNumbers},
 	{"label of an imported", "cmd/internal/api/definition/holidays", "maxLabel", inBytes},
 	{"years listed", "cmd/internal/api/definition/holidays", "listedYears", inNumbers},
+	{"days that one import", "cmd/internal/api/definition/holidays", "maxWork", inNumbers},
 	{"of one attempt", "cmd/internal/executor/spool", "maxAttempt", inBytes},
 	{"of all attempts", "cmd/internal/executor/spool", "maxTotal", inBytes},
 	{"age", "cmd/internal/executor/spool", "maxAge", inTime},
@@ -165,7 +167,7 @@ func (k limitKind) write(n int64) string {
 		}
 		return fmt.Sprint(n, " bytes")
 	case n >= 1000:
-		return fmt.Sprintf("%d,%03d", n/1000, n%1000)
+		return fmt.Sprintf("%s,%03d", k.write(n/1000), n%1000)
 	}
 	return fmt.Sprint(n)
 }

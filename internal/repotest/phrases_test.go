@@ -14,7 +14,7 @@ import (
 
 // phraseReaders are the clients that read phrases of the API, because its answers have no field for what they need.
 // For each phrase, a comment names the folder that writes it and a part of the string there.
-var phraseReaders = []string{"cmd/internal/web/static/phrases.js", "cmd/orrery/top.go"}
+var phraseReaders = []string{"cmd/internal/web/static/phrases.js"}
 
 var writtenIn = regexp.MustCompile(`(?m)[Ww]ritten in (\S+) as (".*")$`)
 

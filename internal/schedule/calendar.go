@@ -40,7 +40,7 @@ func (c Calendar) Problems() []error {
 	}
 	for i := 0; i < len(c.Dates) && all[1] == nil; i++ {
 		_, err := parseDateEntry("dates", c.Dates[i])
-		all = append(all, err)
+		all = append(all, cmp.Or(err, misreadDates("dates", c.Dates[i])))
 	}
 	return check.Failed(all)
 }
@@ -50,7 +50,7 @@ func (c Calendar) Warnings(today Date) []string {
 	if len(c.Dates) == 0 {
 		return []string{"dates: the calendar is empty"}
 	}
-	return CalendarWarnings(NewCalendars(c), []string{c.Name}, today)
+	return append(misread("dates", c.Dates), CalendarWarnings(NewCalendars(c), []string{c.Name}, today)...)
 }
 
 // Calendars is an immutable set of calendars. A nil pointer is the empty set.
@@ -171,13 +171,13 @@ func (cs *Calendars) On(name string, date Date) (label string, has bool) {
 const runOutNotice = 60
 
 // RunsOut returns the current year, or the next if it begins within 60 days, if the named calendar
-// lists dates of earlier years but none of that one. Otherwise it returns 0. Entries that repeat
-// every week or year do not count.
+// lists dates of earlier years but none of that one, apart from the days after New Year. Otherwise it returns 0.
+// Entries that repeat every week or year do not count.
 func (cs *Calendars) RunsOut(name string, today Date) (year int) {
 	set := cs.sets()[name]
 	for _, date := range []Date{today, today + runOutNotice} {
 		year, _, _ = date.Civil()
-		if set != nil && year > set.firstYear && set.listed != nil && !set.lists(year) {
+		if set != nil && year > set.firstYear && set.listed != nil && (!set.lists(year) || set.endsAtNewYear(year)) {
 			return year
 		}
 	}
@@ -186,10 +186,14 @@ func (cs *Calendars) RunsOut(name string, today Date) (year int) {
 
 // Warning returns RunsOut as a sentence, or "".
 func (cs *Calendars) Warning(name string, today Date) string {
-	if year := cs.RunsOut(name, today); year != 0 {
+	switch year := cs.RunsOut(name, today); {
+	case year == 0:
+		return ""
+	case cs.sets()[name].lists(year):
+		return fmt.Sprintf("calendar %s has no dates in %d after January %d", name, year, newYearDays)
+	default:
 		return fmt.Sprintf("calendar %s has no dates in %d", name, year)
 	}
-	return ""
 }
 
 // CalendarWarnings returns [Calendars.Warning] for each of the named calendars that has one.

@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,6 +52,45 @@ func parseDateEntry(field, text string) (e dateEntry, err error) {
 		return e, check.Entryf(field, text, "the range is reversed: write %s..%s", last, first)
 	}
 	return e, nil
+}
+
+// continuation matches a label that continues its entry: a word that joins, if any, and the next one.
+var continuation = regexp.MustCompile(`(?i)^(?:([-–—~]|(?:to|until|till|through|thru|bis)\s)|([,&+/]|(?:and|or|und)\s))?\s*([^\s,]+)\s*(.*)$`)
+
+// misreadDates returns an error if the label of a valid entry begins with what was probably meant as more dates. Such
+// an entry still has its first dates, since earlier releases have stored some.
+func misreadDates(field, text string) error {
+	value, label, _ := cutBlank(strings.TrimSpace(text))
+	parts := continuation.FindStringSubmatch(label)
+	if parts == nil {
+		return nil
+	}
+	isRange, isList, next, meant := parts[1] != "", parts[2] != "", parts[3], ""
+	switch weekly := parseWeekdays(value) != nil; {
+	case weekly && strings.HasPrefix(next, "#") && parseWeekdays(value+next) != nil:
+		meant = value + next
+	case weekly && isRange && parseWeekdays(next) != nil:
+		meant = value + "-" + next
+	case weekly && isList && parseWeekdays(next) != nil:
+		meant = value + "," + next
+	case isDate(next) && (isList || weekly || strings.Contains(value, "..")):
+		return check.Entryf(field, text, "%s would be a label; write one entry for each date", check.Quote(label))
+	case isDate(next):
+		meant = value + ".." + next
+	default:
+		return nil
+	}
+	return check.Entryf(field, text, "%s would be a label; write %s", check.Quote(label), check.Quote(strings.TrimSpace(meant+" "+parts[4])))
+}
+
+// misread returns misreadDates for each entry as a warning.
+func misread(field string, entries []string) (all []string) {
+	for _, entry := range entries {
+		if err := misreadDates(field, entry); err != nil {
+			all = append(all, err.Error())
+		}
+	}
+	return all
 }
 
 // parseDay parses 2027-05-06 or 12-25. It returns 0 for anything else.
@@ -175,6 +215,18 @@ func (s *dateSet) lists(year int) bool {
 	i := year - s.firstYear
 	return 0 <= i && i < len(s.listed) && s.listed[i] != [12]uint32{}
 }
+
+// endsAtNewYear reports whether the listed dates of a year are only the end of the list of the year before.
+func (s *dateSet) endsAtNewYear(year int) bool {
+	early := func(year int) bool {
+		months := s.listed[year-s.firstYear]
+		return months == [12]uint32{months[0] & (2<<newYearDays - 1)}
+	}
+	return s.lists(year) && s.lists(year-1) && early(year) && !early(year-1)
+}
+
+// newYearDays is how far the holidays of one year may reach into the next.
+const newYearDays = 15
 
 // in returns the set's days in a month. Bits beyond its end may be set.
 func (s *dateSet) in(m month) uint64 {

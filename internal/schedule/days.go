@@ -55,6 +55,11 @@ func (d Days) Calendars() (names []string) {
 	return slices.Compact(names)
 }
 
+// WarnDays lists the entries of d that have fewer dates than they seem to.
+func WarnDays(d Days) []string {
+	return append(misread("days.only", d.Only), misread("days.except", d.Except)...)
+}
+
 // entries yields each entry with its field.
 func (d Days) entries() iter.Seq2[string, string] {
 	return func(yield func(field, entry string) bool) {

@@ -233,6 +233,42 @@ func TestAListWarnsBeforeItRunsOut(t *testing.T) {
 	}
 }
 
+func TestAListThatEndsAtNewYearRunsOut(t *testing.T) {
+	for dates, want := range map[string]string{
+		"2026-12-24..2027-01-01":            "calendar c has no dates in 2027 after January 15",
+		"2026-05-01 2027-01-01 2027-01-06":  "calendar c has no dates in 2027 after January 15",
+		"2026-12-24..2027-01-01 2027-05-01": "",
+		"2026-01-01 2027-01-01":             "",
+	} {
+		if got := strings.Join(schedule.Calendar{Name: "c", Dates: strings.Fields(dates)}.Warnings(date("2026-12-01")), ""); got != want {
+			t.Errorf("%s: got %q, want %q", dates, got, want)
+		}
+	}
+}
+
+func TestDatesAreNotTakenForALabel(t *testing.T) {
+	const shutdown = `write "2027-12-24..2027-12-31 Shutdown"`
+	for entry, want := range map[string]string{
+		"2027-12-24 - 2027-12-31 Shutdown": shutdown, "2027-12-24 to 2027-12-31 Shutdown": shutdown, "2027-12-24 –2027-12-31 Shutdown": shutdown,
+		"12-24 until 12-31": `write "12-24..12-31"`, "SAT and SUN": `write "SAT,SUN"`, "MON through FRI Week": `write "MON-FRI Week"`, "MON #2": `write "MON#2"`,
+		"12-24 and 12-31 Eves": "one entry for each date", "SUN Sunday rest": "", "12-24 - Eve": "", "12-31 Today only": "", "MON #blue": "",
+	} {
+		c := schedule.Calendar{Name: "c", Dates: []string{entry}}
+		warnings := onDays("0 8 * * *", schedule.Days{Except: c.Dates}).Warnings(job.ClusterConfig{}, date("2027-01-01").Start(time.UTC))
+		if err := c.Validate(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", entry, err, want)
+		}
+		for _, got := range [][]string{warnings, c.Warnings(date("2027-01-01"))} {
+			if (got == nil) != (want == "") || !strings.Contains(strings.Join(got, ""), want) {
+				t.Errorf("%s: the warnings are %q, want %q", entry, got, want)
+			}
+		}
+	}
+	if _, has := schedule.NewCalendars(schedule.Calendar{Name: "c", Dates: []string{"12-24 until 12-31"}}).On("c", date("2027-12-24")); !has {
+		t.Error("a stored entry has lost its date")
+	}
+}
+
 func TestAnEditFiresNothingThatWasExcluded(t *testing.T) {
 	j := onDays("0 8 * * *", schedule.Days{Except: []string{"closed"}})
 	closed := func(dates string) *schedule.Schedule {

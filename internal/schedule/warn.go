@@ -168,7 +168,7 @@ func hourlyByMistake(texts []string) bool {
 	}
 	hours := !slices.ContainsFunc(strings.FieldsFunc(texts[1], func(r rune) bool { return r == ',' || r == '-' }),
 		func(text string) bool { return !check.IsNumber(text) || check.Number(text) > hourField.max })
-	return texts[2] == "*" && check.IsNumber(texts[0]) && hours &&
+	return texts[2] == "*" && (check.IsNumber(texts[0]) || strings.ContainsAny(texts[0], "/,")) && hours &&
 		(texts[5] == "*" || check.IsNumber(texts[5])) &&
 		strings.Join(texts, " ") != descriptors["@hourly"]
 }

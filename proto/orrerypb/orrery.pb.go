@@ -465,6 +465,7 @@ type Param struct {
 	From          string                 `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
 	Secret        bool                   `protobuf:"varint,5,opt,name=secret,proto3" json:"secret,omitempty"`
 	About         string                 `protobuf:"bytes,6,opt,name=about,proto3" json:"about,omitempty"`
+	Position      uint32                 `protobuf:"varint,7,opt,name=position,proto3" json:"position,omitempty"` // means nothing to Apply, which keeps it at every version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -539,6 +540,13 @@ func (x *Param) GetAbout() string {
 		return x.About
 	}
 	return ""
+}
+
+func (x *Param) GetPosition() uint32 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
 }
 
 // JobTrigger mirrors orrery.Trigger.
@@ -1136,7 +1144,7 @@ type Named struct {
 	Dates         []string               `protobuf:"bytes,4,rep,name=dates,proto3" json:"dates,omitempty"` // of a calendar
 	Pause         *Pause                 `protobuf:"bytes,5,opt,name=pause,proto3" json:"pause,omitempty"`
 	Capacity      int64                  `protobuf:"varint,6,opt,name=capacity,proto3" json:"capacity,omitempty"` // of a resource
-	Scope         string                 `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`        // of a calendar
+	Scope         string                 `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`        // of a calendar; from version 7 also of a resource
 	Team          *Scope                 `protobuf:"bytes,8,opt,name=team,proto3" json:"team,omitempty"`          // of the kind scope
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1234,10 +1242,13 @@ type Scope struct {
 	Members       map[string]string      `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	RunAs         []string               `protobuf:"bytes,2,rep,name=run_as,json=runAs,proto3" json:"run_as,omitempty"`
 	Secrets       []string               `protobuf:"bytes,3,rep,name=secrets,proto3" json:"secrets,omitempty"`
-	Roles         []*Grant               `protobuf:"bytes,4,rep,name=roles,proto3" json:"roles,omitempty"` // highest first; without their scope
+	Roles         []*Grant               `protobuf:"bytes,4,rep,name=roles,proto3" json:"roles,omitempty"`                               // highest first; without their scope
+	ReadTokens    []string               `protobuf:"bytes,130,rep,name=read_tokens,json=readTokens,proto3" json:"read_tokens,omitempty"` // version 7, as is the following
+	Pipelines     []*Pipeline            `protobuf:"bytes,131,rep,name=pipelines,proto3" json:"pipelines,omitempty"`
 	Notify        []string               `protobuf:"bytes,5,rep,name=notify,proto3" json:"notify,omitempty"`
 	NotifyWhen    uint32                 `protobuf:"varint,6,opt,name=notify_when,json=notifyWhen,proto3" json:"notify_when,omitempty"` // orrery.News
 	OwnerEmail    string                 `protobuf:"bytes,7,opt,name=owner_email,json=ownerEmail,proto3" json:"owner_email,omitempty"`
+	Quotas        map[string]int64       `protobuf:"bytes,110,rep,name=quotas,proto3" json:"quotas,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // version 7: by orrery.Quota; absent: no limit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1300,6 +1311,20 @@ func (x *Scope) GetRoles() []*Grant {
 	return nil
 }
 
+func (x *Scope) GetReadTokens() []string {
+	if x != nil {
+		return x.ReadTokens
+	}
+	return nil
+}
+
+func (x *Scope) GetPipelines() []*Pipeline {
+	if x != nil {
+		return x.Pipelines
+	}
+	return nil
+}
+
 func (x *Scope) GetNotify() []string {
 	if x != nil {
 		return x.Notify
@@ -1319,6 +1344,13 @@ func (x *Scope) GetOwnerEmail() string {
 		return x.OwnerEmail
 	}
 	return ""
+}
+
+func (x *Scope) GetQuotas() map[string]int64 {
+	if x != nil {
+		return x.Quotas
+	}
+	return nil
 }
 
 // Grant mirrors orrery.Grant.
@@ -1826,6 +1858,7 @@ type Result struct {
 	Output        []byte                 `protobuf:"bytes,6,opt,name=output,proto3" json:"output,omitempty"`
 	Truncated     bool                   `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
 	Results       map[string]string      `protobuf:"bytes,8,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 6
+	Handed        *Handed                `protobuf:"bytes,90,opt,name=handed,proto3" json:"handed,omitempty"`                                                                            // version 7: only if the attempt had a HandOver; records keep it in the slot
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1916,6 +1949,127 @@ func (x *Result) GetResults() map[string]string {
 	return nil
 }
 
+func (x *Result) GetHanded() *Handed {
+	if x != nil {
+		return x.Handed
+	}
+	return nil
+}
+
+// HandOver says that jobs run after an execution.
+type HandOver struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Secret        []string               `protobuf:"bytes,1,rep,name=secret,proto3" json:"secret,omitempty"` // the paths of the results that they declare secret
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HandOver) Reset() {
+	*x = HandOver{}
+	mi := &file_orrery_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HandOver) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HandOver) ProtoMessage() {}
+
+func (x *HandOver) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HandOver.ProtoReflect.Descriptor instead.
+func (*HandOver) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *HandOver) GetSecret() []string {
+	if x != nil {
+		return x.Secret
+	}
+	return nil
+}
+
+// Handed is what only the jobs after an attempt get.
+type Handed struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Output        []byte                 `protobuf:"bytes,1,opt,name=output,proto3" json:"output,omitempty"`                                                                           // a longer end than a record keeps; empty: the result has it
+	Stdout        []byte                 `protobuf:"bytes,2,opt,name=stdout,proto3" json:"stdout,omitempty"`                                                                           // the end of that stream alone; empty: it is the same
+	Cut           bool                   `protobuf:"varint,3,opt,name=cut,proto3" json:"cut,omitempty"`                                                                                // the stream was longer
+	Sealed        map[string][]byte      `protobuf:"bytes,4,rep,name=sealed,proto3" json:"sealed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by path, the results that are masked, and their masked parts
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Handed) Reset() {
+	*x = Handed{}
+	mi := &file_orrery_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Handed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Handed) ProtoMessage() {}
+
+func (x *Handed) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Handed.ProtoReflect.Descriptor instead.
+func (*Handed) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *Handed) GetOutput() []byte {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *Handed) GetStdout() []byte {
+	if x != nil {
+		return x.Stdout
+	}
+	return nil
+}
+
+func (x *Handed) GetCut() bool {
+	if x != nil {
+		return x.Cut
+	}
+	return false
+}
+
+func (x *Handed) GetSealed() map[string][]byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
 type AttemptRef struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
@@ -1928,7 +2082,7 @@ type AttemptRef struct {
 
 func (x *AttemptRef) Reset() {
 	*x = AttemptRef{}
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1940,7 +2094,7 @@ func (x *AttemptRef) String() string {
 func (*AttemptRef) ProtoMessage() {}
 
 func (x *AttemptRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1953,7 +2107,7 @@ func (x *AttemptRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRef.ProtoReflect.Descriptor instead.
 func (*AttemptRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{19}
+	return file_orrery_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AttemptRef) GetExecution() uint64 {
@@ -1998,7 +2152,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2010,7 +2164,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2023,7 +2177,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{20}
+	return file_orrery_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Entry) GetNeedsVersion() uint32 {
@@ -2066,7 +2220,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2078,7 +2232,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2091,7 +2245,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{21}
+	return file_orrery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Ticket) GetMember() string {
@@ -2157,10 +2311,12 @@ type Command struct {
 	//	*Command_Repair
 	//	*Command_WriteToken
 	//	*Command_Ping
+	//	*Command_Detach
 	//	*Command_MarkOrphan
 	//	*Command_RerunEarly
 	//	*Command_Holds
 	//	*Command_Release
+	//	*Command_Acknowledge
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2168,7 +2324,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2180,7 +2336,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2193,7 +2349,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{22}
+	return file_orrery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Command) GetRequestId() string {
@@ -2517,6 +2673,15 @@ func (x *Command) GetPing() *Ping {
 	return nil
 }
 
+func (x *Command) GetDetach() *Detach {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Detach); ok {
+			return x.Detach
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetMarkOrphan() *MarkOrphan {
 	if x != nil {
 		if x, ok := x.Body.(*Command_MarkOrphan); ok {
@@ -2548,6 +2713,15 @@ func (x *Command) GetRelease() *Release {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Release); ok {
 			return x.Release
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAcknowledge() *Acknowledge {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Acknowledge); ok {
+			return x.Acknowledge
 		}
 	}
 	return nil
@@ -2681,6 +2855,10 @@ type Command_Ping struct {
 	Ping *Ping `protobuf:"bytes,60,opt,name=ping,proto3,oneof"`
 }
 
+type Command_Detach struct {
+	Detach *Detach `protobuf:"bytes,130,opt,name=detach,proto3,oneof"` // version 7
+}
+
 type Command_MarkOrphan struct {
 	MarkOrphan *MarkOrphan `protobuf:"bytes,80,opt,name=mark_orphan,json=markOrphan,proto3,oneof"` // version 7, as are the following
 }
@@ -2695,6 +2873,10 @@ type Command_Holds struct {
 
 type Command_Release struct {
 	Release *Release `protobuf:"bytes,83,opt,name=release,proto3,oneof"`
+}
+
+type Command_Acknowledge struct {
+	Acknowledge *Acknowledge `protobuf:"bytes,84,opt,name=acknowledge,proto3,oneof"`
 }
 
 func (*Command_PutJob) isCommand_Body() {}
@@ -2759,6 +2941,8 @@ func (*Command_WriteToken) isCommand_Body() {}
 
 func (*Command_Ping) isCommand_Body() {}
 
+func (*Command_Detach) isCommand_Body() {}
+
 func (*Command_MarkOrphan) isCommand_Body() {}
 
 func (*Command_RerunEarly) isCommand_Body() {}
@@ -2767,24 +2951,29 @@ func (*Command_Holds) isCommand_Body() {}
 
 func (*Command_Release) isCommand_Body() {}
 
+func (*Command_Acknowledge) isCommand_Body() {}
+
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Who           string                 `protobuf:"bytes,1,opt,name=who,proto3" json:"who,omitempty"`       // the name of the token or person; anonymous if the cluster has no tokens
-	From          string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`     // the client's address
-	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"` // that received the request
-	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`  // has the role admin in the whole cluster
-	Way           string                 `protobuf:"bytes,5,opt,name=way,proto3" json:"way,omitempty"`       // version 6, as are the following: one of the Way constants of package store; "": an older member has authorized it
-	Token         uint64                 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`  // the id of its token or login
-	Role          uint32                 `protobuf:"varint,7,opt,name=role,proto3" json:"role,omitempty"`    // in the whole cluster, of a token of the configuration
-	Groups        []string               `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"` // of a person behind a proxy; not stored
+	Who           string                 `protobuf:"bytes,1,opt,name=who,proto3" json:"who,omitempty"`               // the name of the token or person; anonymous if the cluster has no tokens
+	From          string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`             // the client's address
+	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`         // that received the request
+	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`          // has the role admin in the whole cluster
+	Way           string                 `protobuf:"bytes,5,opt,name=way,proto3" json:"way,omitempty"`               // version 6, as are the following: one of the Way constants of package store; "": an older member has authorized it
+	Token         uint64                 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`          // the id of its token or login
+	Pipelines     []string               `protobuf:"bytes,130,rep,name=pipelines,proto3" json:"pipelines,omitempty"` // version 7: the references of those whose ID token it has exchanged; not stored
+	Role          uint32                 `protobuf:"varint,7,opt,name=role,proto3" json:"role,omitempty"`            // in the whole cluster, of a token of the configuration
+	Groups        []string               `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`         // of a person behind a proxy; not stored
+	Person        string                 `protobuf:"bytes,120,opt,name=person,proto3" json:"person,omitempty"`       // version 7: the provider's iss and sub, joined by "#"; "": it is no person, or only a name is known
+	Proxy         uint64                 `protobuf:"varint,121,opt,name=proxy,proto3" json:"proxy,omitempty"`        // version 7: the id of the token that vouches for it; 0: none, or one of the configuration
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Author) Reset() {
 	*x = Author{}
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +2985,7 @@ func (x *Author) String() string {
 func (*Author) ProtoMessage() {}
 
 func (x *Author) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +2998,7 @@ func (x *Author) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Author.ProtoReflect.Descriptor instead.
 func (*Author) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{23}
+	return file_orrery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Author) GetWho() string {
@@ -2854,6 +3043,13 @@ func (x *Author) GetToken() uint64 {
 	return 0
 }
 
+func (x *Author) GetPipelines() []string {
+	if x != nil {
+		return x.Pipelines
+	}
+	return nil
+}
+
 func (x *Author) GetRole() uint32 {
 	if x != nil {
 		return x.Role
@@ -2866,6 +3062,20 @@ func (x *Author) GetGroups() []string {
 		return x.Groups
 	}
 	return nil
+}
+
+func (x *Author) GetPerson() string {
+	if x != nil {
+		return x.Person
+	}
+	return ""
+}
+
+func (x *Author) GetProxy() uint64 {
+	if x != nil {
+		return x.Proxy
+	}
+	return 0
 }
 
 // JobBase is the version of a job that the leader computed a write from; uid 0: the job did not
@@ -2882,7 +3092,7 @@ type JobBase struct {
 
 func (x *JobBase) Reset() {
 	*x = JobBase{}
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3104,7 @@ func (x *JobBase) String() string {
 func (*JobBase) ProtoMessage() {}
 
 func (x *JobBase) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +3117,7 @@ func (x *JobBase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBase.ProtoReflect.Descriptor instead.
 func (*JobBase) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{24}
+	return file_orrery_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *JobBase) GetUid() uint64 {
@@ -2940,7 +3150,7 @@ type PutJob struct {
 
 func (x *PutJob) Reset() {
 	*x = PutJob{}
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2952,7 +3162,7 @@ func (x *PutJob) String() string {
 func (*PutJob) ProtoMessage() {}
 
 func (x *PutJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2965,7 +3175,7 @@ func (x *PutJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJob.ProtoReflect.Descriptor instead.
 func (*PutJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{25}
+	return file_orrery_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PutJob) GetJob() *Job {
@@ -3037,7 +3247,7 @@ type WriteNamed struct {
 
 func (x *WriteNamed) Reset() {
 	*x = WriteNamed{}
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3259,7 @@ func (x *WriteNamed) String() string {
 func (*WriteNamed) ProtoMessage() {}
 
 func (x *WriteNamed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3062,7 +3272,7 @@ func (x *WriteNamed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteNamed.ProtoReflect.Descriptor instead.
 func (*WriteNamed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{26}
+	return file_orrery_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WriteNamed) GetNamed() *Named {
@@ -3105,7 +3315,7 @@ type WriteJobs struct {
 
 func (x *WriteJobs) Reset() {
 	*x = WriteJobs{}
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3327,7 @@ func (x *WriteJobs) String() string {
 func (*WriteJobs) ProtoMessage() {}
 
 func (x *WriteJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3340,7 @@ func (x *WriteJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobs.ProtoReflect.Descriptor instead.
 func (*WriteJobs) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{27}
+	return file_orrery_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WriteJobs) GetPuts() []*PutJob {
@@ -3167,7 +3377,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3179,7 +3389,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3192,7 +3402,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{28}
+	return file_orrery_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Tally) GetSuccesses() uint64 {
@@ -3235,7 +3445,7 @@ type DeleteJob struct {
 
 func (x *DeleteJob) Reset() {
 	*x = DeleteJob{}
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3247,7 +3457,7 @@ func (x *DeleteJob) String() string {
 func (*DeleteJob) ProtoMessage() {}
 
 func (x *DeleteJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3260,7 +3470,7 @@ func (x *DeleteJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJob.ProtoReflect.Descriptor instead.
 func (*DeleteJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{29}
+	return file_orrery_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DeleteJob) GetName() string {
@@ -3305,7 +3515,7 @@ type SetEnabled struct {
 
 func (x *SetEnabled) Reset() {
 	*x = SetEnabled{}
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3317,7 +3527,7 @@ func (x *SetEnabled) String() string {
 func (*SetEnabled) ProtoMessage() {}
 
 func (x *SetEnabled) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3330,7 +3540,7 @@ func (x *SetEnabled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabled.ProtoReflect.Descriptor instead.
 func (*SetEnabled) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{30}
+	return file_orrery_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SetEnabled) GetName() string {
@@ -3384,7 +3594,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3396,7 +3606,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3409,7 +3619,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{31}
+	return file_orrery_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Fire) GetItems() []*FireItem {
@@ -3434,7 +3644,7 @@ type FireItem struct {
 
 func (x *FireItem) Reset() {
 	*x = FireItem{}
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3446,7 +3656,7 @@ func (x *FireItem) String() string {
 func (*FireItem) ProtoMessage() {}
 
 func (x *FireItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3459,7 +3669,7 @@ func (x *FireItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireItem.ProtoReflect.Descriptor instead.
 func (*FireItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{32}
+	return file_orrery_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FireItem) GetUid() uint64 {
@@ -3508,7 +3718,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3520,7 +3730,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3533,7 +3743,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{33}
+	return file_orrery_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Place) GetMember() string {
@@ -3566,7 +3776,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3578,7 +3788,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3591,7 +3801,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{34}
+	return file_orrery_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Trigger) GetCause() isTrigger_Cause {
@@ -3678,7 +3888,7 @@ type Boot struct {
 
 func (x *Boot) Reset() {
 	*x = Boot{}
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3690,7 +3900,7 @@ func (x *Boot) String() string {
 func (*Boot) ProtoMessage() {}
 
 func (x *Boot) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3703,7 +3913,7 @@ func (x *Boot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boot.ProtoReflect.Descriptor instead.
 func (*Boot) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{35}
+	return file_orrery_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Boot) GetPlace() *Place {
@@ -3746,7 +3956,7 @@ type Manual struct {
 
 func (x *Manual) Reset() {
 	*x = Manual{}
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3758,7 +3968,7 @@ func (x *Manual) String() string {
 func (*Manual) ProtoMessage() {}
 
 func (x *Manual) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3771,7 +3981,7 @@ func (x *Manual) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manual.ProtoReflect.Descriptor instead.
 func (*Manual) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{36}
+	return file_orrery_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Manual) GetJob() string {
@@ -3815,7 +4025,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3827,7 +4037,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3840,7 +4050,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{37}
+	return file_orrery_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Backfill) GetJob() string {
@@ -3882,7 +4092,7 @@ type StartBackfill struct {
 
 func (x *StartBackfill) Reset() {
 	*x = StartBackfill{}
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3894,7 +4104,7 @@ func (x *StartBackfill) String() string {
 func (*StartBackfill) ProtoMessage() {}
 
 func (x *StartBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3907,7 +4117,7 @@ func (x *StartBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfill.ProtoReflect.Descriptor instead.
 func (*StartBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{38}
+	return file_orrery_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *StartBackfill) GetJobs() []*Backfill {
@@ -3929,13 +4139,14 @@ type CancelBackfill struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Running       bool                   `protobuf:"varint,2,opt,name=running,proto3" json:"running,omitempty"` // also those that have
+	Reach         []string               `protobuf:"bytes,100,rep,name=reach,proto3" json:"reach,omitempty"`    // version 7, only in a record: the scopes whose runs are cancelled; none: all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3947,7 +4158,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3960,7 +4171,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{39}
+	return file_orrery_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CancelBackfill) GetId() uint64 {
@@ -3977,19 +4188,30 @@ func (x *CancelBackfill) GetRunning() bool {
 	return false
 }
 
+func (x *CancelBackfill) GetReach() []string {
+	if x != nil {
+		return x.Reach
+	}
+	return nil
+}
+
 // Repair runs an execution that did not succeed again or, if it succeeded, those after it that did not.
 type Repair struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
 	Done          bool                   `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`                                                                                // the repair succeeds without running
 	Results       map[string]string      `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with done: to hand on
+	Job           string                 `protobuf:"bytes,90,opt,name=job,proto3" json:"job,omitempty"`                                                                                  // version 7, as are the following: with booking
+	Booking       string                 `protobuf:"bytes,91,opt,name=booking,proto3" json:"booking,omitempty"`                                                                          // instead of execution: the key whose last run is repaired, even if that has left the history
+	Values        *Values                `protobuf:"bytes,92,opt,name=values,proto3" json:"values,omitempty"`                                                                            // replace all given values; absent: they stay
+	Sealed        map[string][]byte      `protobuf:"bytes,93,rep,name=sealed,proto3" json:"sealed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`  // with done; see Handed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Repair) Reset() {
 	*x = Repair{}
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4001,7 +4223,7 @@ func (x *Repair) String() string {
 func (*Repair) ProtoMessage() {}
 
 func (x *Repair) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4014,7 +4236,7 @@ func (x *Repair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repair.ProtoReflect.Descriptor instead.
 func (*Repair) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{40}
+	return file_orrery_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Repair) GetExecution() uint64 {
@@ -4038,6 +4260,34 @@ func (x *Repair) GetResults() map[string]string {
 	return nil
 }
 
+func (x *Repair) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Repair) GetBooking() string {
+	if x != nil {
+		return x.Booking
+	}
+	return ""
+}
+
+func (x *Repair) GetValues() *Values {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *Repair) GetSealed() map[string][]byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
 // CheckFinish is the leader's verdict on a job's finish_by. It applies only while the job's check
 // has this number.
 type CheckFinish struct {
@@ -4052,7 +4302,7 @@ type CheckFinish struct {
 
 func (x *CheckFinish) Reset() {
 	*x = CheckFinish{}
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4064,7 +4314,7 @@ func (x *CheckFinish) String() string {
 func (*CheckFinish) ProtoMessage() {}
 
 func (x *CheckFinish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4077,7 +4327,7 @@ func (x *CheckFinish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFinish.ProtoReflect.Descriptor instead.
 func (*CheckFinish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{41}
+	return file_orrery_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CheckFinish) GetUid() uint64 {
@@ -4121,7 +4371,7 @@ type Book struct {
 
 func (x *Book) Reset() {
 	*x = Book{}
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4133,7 +4383,7 @@ func (x *Book) String() string {
 func (*Book) ProtoMessage() {}
 
 func (x *Book) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4146,7 +4396,7 @@ func (x *Book) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Book.ProtoReflect.Descriptor instead.
 func (*Book) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{42}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Book) GetRequest() *BookRequest {
@@ -4190,7 +4440,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4202,7 +4452,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4215,7 +4465,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Ping) GetRequest() *PingRequest {
@@ -4257,7 +4507,7 @@ type CancelBooking struct {
 
 func (x *CancelBooking) Reset() {
 	*x = CancelBooking{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4269,7 +4519,7 @@ func (x *CancelBooking) String() string {
 func (*CancelBooking) ProtoMessage() {}
 
 func (x *CancelBooking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4282,7 +4532,7 @@ func (x *CancelBooking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBooking.ProtoReflect.Descriptor instead.
 func (*CancelBooking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CancelBooking) GetJob() string {
@@ -4311,7 +4561,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4323,7 +4573,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4336,7 +4586,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -4364,7 +4614,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4376,7 +4626,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4389,7 +4639,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -4411,7 +4661,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4423,7 +4673,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4436,7 +4686,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -4478,7 +4728,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4490,7 +4740,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4503,7 +4753,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -4536,7 +4786,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4548,7 +4798,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4561,7 +4811,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -4581,7 +4831,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4593,7 +4843,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4606,7 +4856,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -4632,7 +4882,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4644,7 +4894,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4657,7 +4907,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -4678,7 +4928,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4690,7 +4940,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4703,7 +4953,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -4739,7 +4989,7 @@ type MarkOrphan struct {
 
 func (x *MarkOrphan) Reset() {
 	*x = MarkOrphan{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4751,7 +5001,7 @@ func (x *MarkOrphan) String() string {
 func (*MarkOrphan) ProtoMessage() {}
 
 func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4764,7 +5014,7 @@ func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkOrphan.ProtoReflect.Descriptor instead.
 func (*MarkOrphan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *MarkOrphan) GetAttempt() *AttemptRef {
@@ -4794,7 +5044,7 @@ type RerunEarly struct {
 
 func (x *RerunEarly) Reset() {
 	*x = RerunEarly{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4806,7 +5056,7 @@ func (x *RerunEarly) String() string {
 func (*RerunEarly) ProtoMessage() {}
 
 func (x *RerunEarly) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4819,7 +5069,7 @@ func (x *RerunEarly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunEarly.ProtoReflect.Descriptor instead.
 func (*RerunEarly) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RerunEarly) GetJob() string {
@@ -4850,6 +5100,394 @@ func (x *RerunEarly) GetPassed() *StartBackfill {
 	return nil
 }
 
+// Acknowledge records that a person knows of a job's problems, in place of an earlier acknowledgement.
+type Acknowledge struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Kinds         []string               `protobuf:"bytes,2,rep,name=kinds,proto3" json:"kinds,omitempty"` // of package attention; none: it withdraws the acknowledgement
+	Note          string                 `protobuf:"bytes,3,opt,name=note,proto3" json:"note,omitempty"`
+	ForNs         int64                  `protobuf:"varint,4,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Acknowledge) Reset() {
+	*x = Acknowledge{}
+	mi := &file_orrery_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Acknowledge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Acknowledge) ProtoMessage() {}
+
+func (x *Acknowledge) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Acknowledge.ProtoReflect.Descriptor instead.
+func (*Acknowledge) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *Acknowledge) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Acknowledge) GetKinds() []string {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
+}
+
+func (x *Acknowledge) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *Acknowledge) GetForNs() int64 {
+	if x != nil {
+		return x.ForNs
+	}
+	return 0
+}
+
+// Acknowledgement is a stored Acknowledge.
+type Acknowledgement struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kinds         []string               `protobuf:"bytes,1,rep,name=kinds,proto3" json:"kinds,omitempty"` // that have not been cured since
+	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`
+	Who           string                 `protobuf:"bytes,3,opt,name=who,proto3" json:"who,omitempty"`
+	AtNs          int64                  `protobuf:"varint,4,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`
+	UntilNs       int64                  `protobuf:"varint,5,opt,name=until_ns,json=untilNs,proto3" json:"until_ns,omitempty"` // a problem that continues needs attention again after this
+	Scope         string                 `protobuf:"bytes,6,opt,name=scope,proto3" json:"scope,omitempty"`                     // of the job then; it does not move with it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Acknowledgement) Reset() {
+	*x = Acknowledgement{}
+	mi := &file_orrery_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Acknowledgement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Acknowledgement) ProtoMessage() {}
+
+func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
+func (*Acknowledgement) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *Acknowledgement) GetKinds() []string {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
+}
+
+func (x *Acknowledgement) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *Acknowledgement) GetWho() string {
+	if x != nil {
+		return x.Who
+	}
+	return ""
+}
+
+func (x *Acknowledgement) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+func (x *Acknowledgement) GetUntilNs() int64 {
+	if x != nil {
+		return x.UntilNs
+	}
+	return 0
+}
+
+func (x *Acknowledgement) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+// AttentionRequest lists why jobs need attention, as far as the state knows.
+type AttentionRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	NowNs         int64                  `protobuf:"varint,2,opt,name=now_ns,json=nowNs,proto3" json:"now_ns,omitempty"`
+	Job           string                 `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"` // only the jobs that run before or after this one, and itself; "": all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttentionRequest) Reset() {
+	*x = AttentionRequest{}
+	mi := &file_orrery_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttentionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttentionRequest) ProtoMessage() {}
+
+func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
+func (*AttentionRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *AttentionRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *AttentionRequest) GetNowNs() int64 {
+	if x != nil {
+		return x.NowNs
+	}
+	return 0
+}
+
+func (x *AttentionRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+// Concern is one reason why a job needs attention.
+type Concern struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Job             string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Uid             uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	Scope           string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
+	Kind            string                 `protobuf:"bytes,4,opt,name=kind,proto3" json:"kind,omitempty"` // of package attention
+	SinceNs         int64                  `protobuf:"varint,5,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`
+	AtNs            int64                  `protobuf:"varint,6,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // when it last happened; the time of the request if it goes on
+	Execution       uint64                 `protobuf:"varint,7,opt,name=execution,proto3" json:"execution,omitempty"`   // of the job, that shows it; 0: none is kept
+	Culprit         string                 `protobuf:"bytes,8,opt,name=culprit,proto3" json:"culprit,omitempty"`        // the job whose run would cure it; another scope's is named by that scope
+	Foreign         bool                   `protobuf:"varint,9,opt,name=foreign,proto3" json:"foreign,omitempty"`       // the reader may not see the culprit
+	Broken          uint64                 `protobuf:"varint,10,opt,name=broken,proto3" json:"broken,omitempty"`        // the culprit's execution to repair; 0: there is none
+	Elsewhere       bool                   `protobuf:"varint,11,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`  // the culprit runs elsewhere
+	Join            bool                   `protobuf:"varint,12,opt,name=join,proto3" json:"join,omitempty"`            // stranded: only a repair starts the job, not another run of the culprit
+	Streak          *Streak                `protobuf:"bytes,13,opt,name=streak,proto3" json:"streak,omitempty"`         // absent unless the job's last run failed or was lost
+	Bookings        uint64                 `protobuf:"varint,14,opt,name=bookings,proto3" json:"bookings,omitempty"`    // that have failed
+	Late            *Forecast              `protobuf:"bytes,15,opt,name=late,proto3" json:"late,omitempty"`
+	Acknowledgement *Acknowledgement       `protobuf:"bytes,16,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"` // of the job, whatever its kinds
+	Repairing       uint64                 `protobuf:"varint,17,opt,name=repairing,proto3" json:"repairing,omitempty"`            // the open execution that has taken the place of the broken one; 0: none
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Concern) Reset() {
+	*x = Concern{}
+	mi := &file_orrery_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Concern) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Concern) ProtoMessage() {}
+
+func (x *Concern) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Concern.ProtoReflect.Descriptor instead.
+func (*Concern) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *Concern) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Concern) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *Concern) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Concern) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Concern) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *Concern) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+func (x *Concern) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *Concern) GetCulprit() string {
+	if x != nil {
+		return x.Culprit
+	}
+	return ""
+}
+
+func (x *Concern) GetForeign() bool {
+	if x != nil {
+		return x.Foreign
+	}
+	return false
+}
+
+func (x *Concern) GetBroken() uint64 {
+	if x != nil {
+		return x.Broken
+	}
+	return 0
+}
+
+func (x *Concern) GetElsewhere() bool {
+	if x != nil {
+		return x.Elsewhere
+	}
+	return false
+}
+
+func (x *Concern) GetJoin() bool {
+	if x != nil {
+		return x.Join
+	}
+	return false
+}
+
+func (x *Concern) GetStreak() *Streak {
+	if x != nil {
+		return x.Streak
+	}
+	return nil
+}
+
+func (x *Concern) GetBookings() uint64 {
+	if x != nil {
+		return x.Bookings
+	}
+	return 0
+}
+
+func (x *Concern) GetLate() *Forecast {
+	if x != nil {
+		return x.Late
+	}
+	return nil
+}
+
+func (x *Concern) GetAcknowledgement() *Acknowledgement {
+	if x != nil {
+		return x.Acknowledgement
+	}
+	return nil
+}
+
+func (x *Concern) GetRepairing() uint64 {
+	if x != nil {
+		return x.Repairing
+	}
+	return 0
+}
+
 // Holds lists the pauses of jobs that are in force. Only the leader computes times, so it tells the state, which keeps
 // the latest list.
 type Holds struct {
@@ -4861,7 +5499,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4873,7 +5511,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4886,7 +5524,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -4910,7 +5548,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4922,7 +5560,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4935,7 +5573,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Hold) GetPause() string {
@@ -4983,7 +5621,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4995,7 +5633,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5008,7 +5646,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -5030,7 +5668,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5042,7 +5680,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5055,7 +5693,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -5098,7 +5736,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5110,7 +5748,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5123,7 +5761,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -5206,7 +5844,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5218,7 +5856,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5231,7 +5869,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -5258,7 +5896,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5270,7 +5908,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5283,7 +5921,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -5302,7 +5940,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5314,7 +5952,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5327,7 +5965,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -5348,7 +5986,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5360,7 +5998,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5373,7 +6011,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -5408,7 +6046,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5420,7 +6058,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5433,7 +6071,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -5472,7 +6110,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5484,7 +6122,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5497,7 +6135,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -5546,7 +6184,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5558,7 +6196,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5571,7 +6209,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -5594,7 +6232,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5606,7 +6244,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5619,7 +6257,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PutSecret) GetName() string {
@@ -5660,7 +6298,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5672,7 +6310,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5685,7 +6323,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -5711,6 +6349,7 @@ type WriteToken struct {
 	//	*WriteToken_Used
 	//	*WriteToken_Revoke
 	//	*WriteToken_RevokeBy
+	//	*WriteToken_EndLogins
 	Change        isWriteToken_Change `protobuf_oneof:"change"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5718,7 +6357,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5730,7 +6369,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5743,7 +6382,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -5789,6 +6428,15 @@ func (x *WriteToken) GetRevokeBy() string {
 	return ""
 }
 
+func (x *WriteToken) GetEndLogins() bool {
+	if x != nil {
+		if x, ok := x.Change.(*WriteToken_EndLogins); ok {
+			return x.EndLogins
+		}
+	}
+	return false
+}
+
 type isWriteToken_Change interface {
 	isWriteToken_Change()
 }
@@ -5809,6 +6457,10 @@ type WriteToken_RevokeBy struct {
 	RevokeBy string `protobuf:"bytes,4,opt,name=revoke_by,json=revokeBy,proto3,oneof"` // a person or token: all that it has created, and its logins
 }
 
+type WriteToken_EndLogins struct {
+	EndLogins bool `protobuf:"varint,120,opt,name=end_logins,json=endLogins,proto3,oneof"` // version 7: those of the author, whose new login a member has refused
+}
+
 func (*WriteToken_Create) isWriteToken_Change() {}
 
 func (*WriteToken_Used) isWriteToken_Change() {}
@@ -5816,6 +6468,8 @@ func (*WriteToken_Used) isWriteToken_Change() {}
 func (*WriteToken_Revoke) isWriteToken_Change() {}
 
 func (*WriteToken_RevokeBy) isWriteToken_Change() {}
+
+func (*WriteToken_EndLogins) isWriteToken_Change() {}
 
 // Note adds an audit row for an action that does not change the state, before it is carried out.
 type Note struct {
@@ -5829,7 +6483,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5841,7 +6495,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5854,7 +6508,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Note) GetAction() string {
@@ -5893,7 +6547,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5905,7 +6559,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5918,7 +6572,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -5971,7 +6625,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5983,7 +6637,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5996,7 +6650,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -6054,7 +6708,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6066,7 +6720,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6079,7 +6733,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -6106,7 +6760,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6118,7 +6772,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6131,7 +6785,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -6157,14 +6811,16 @@ type Answer struct {
 	Key           string                 `protobuf:"bytes,11,opt,name=key,proto3" json:"key,omitempty"`                                       // Book: of the booking
 	NoRoom        bool                   `protobuf:"varint,12,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`                  // Book: it was refused because it could not start at once
 	Tokens        []uint64               `protobuf:"varint,13,rep,packed,name=tokens,proto3" json:"tokens,omitempty"`                         // WriteToken: those that were created or revoked
+	LoginsLeft    uint32                 `protobuf:"varint,120,opt,name=logins_left,json=loginsLeft,proto3" json:"logins_left,omitempty"`     // WriteToken, version 7: those that revoke_by could not end, and that have a role in the author's scopes
 	Stale         bool                   `protobuf:"varint,80,opt,name=stale,proto3" json:"stale,omitempty"`                                  // Assign, version 7: an execution had followed an edit, and must be placed again
+	Scope         string                 `protobuf:"bytes,140,opt,name=scope,proto3" json:"scope,omitempty"`                                  // version 7: of what a client has changed, or tried to; not stored
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6176,7 +6832,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6189,7 +6845,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Answer) GetCode() string {
@@ -6283,11 +6939,25 @@ func (x *Answer) GetTokens() []uint64 {
 	return nil
 }
 
+func (x *Answer) GetLoginsLeft() uint32 {
+	if x != nil {
+		return x.LoginsLeft
+	}
+	return 0
+}
+
 func (x *Answer) GetStale() bool {
 	if x != nil {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *Answer) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
 }
 
 type StateMeta struct {
@@ -6318,16 +6988,17 @@ type StateMeta struct {
 	FinishChecks      uint64                 `protobuf:"varint,26,opt,name=finish_checks,json=finishChecks,proto3" json:"finish_checks,omitempty"`                    // version 6: number of jobs that have one
 	Awaiting          uint64                 `protobuf:"varint,27,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                                // version 6: the sum of that of all jobs, as is the following
 	BackfillsWaiting  uint64                 `protobuf:"varint,28,opt,name=backfills_waiting,json=backfillsWaiting,proto3" json:"backfills_waiting,omitempty"`
-	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`      // version 6
-	Held              uint64                 `protobuf:"varint,80,opt,name=held,proto3" json:"held,omitempty"`                                 // version 7: the sum of that of all jobs
-	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"` // version 7: the release with version 6 created the cluster
+	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`        // version 6
+	Held              uint64                 `protobuf:"varint,80,opt,name=held,proto3" json:"held,omitempty"`                                   // version 7: the sum of that of all jobs
+	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"`   // version 7: the release with version 6 created the cluster
+	SharesUsers       bool                   `protobuf:"varint,100,opt,name=shares_users,json=sharesUsers,proto3" json:"shares_users,omitempty"` // version 7: an earlier release created the cluster, so its scopes do not reserve their users
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6339,7 +7010,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6352,7 +7023,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -6558,6 +7229,13 @@ func (x *StateMeta) GetBeganAtSix() bool {
 	return false
 }
 
+func (x *StateMeta) GetSharesUsers() bool {
+	if x != nil {
+		return x.SharesUsers
+	}
+	return false
+}
+
 // JobRecord is one version of a job; it never changes.
 type JobRecord struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -6571,6 +7249,7 @@ type JobRecord struct {
 	Admin           bool                   `protobuf:"varint,8,opt,name=admin,proto3" json:"admin,omitempty"`                                                      // version 3: an admin wrote it, so it may use admin-only secrets
 	Author          *Author                `protobuf:"bytes,9,opt,name=author,proto3" json:"author,omitempty"`                                                     // version 4; absent: unknown
 	TriggersSinceNs []int64                `protobuf:"varint,10,rep,packed,name=triggers_since_ns,json=triggersSinceNs,proto3" json:"triggers_since_ns,omitempty"` // version 6: since when the job has had each of its triggers
+	FormerTriggers  []*FormerTrigger       `protobuf:"bytes,11,rep,name=former_triggers,json=formerTriggers,proto3" json:"former_triggers,omitempty"`              // version 7
 	LegacyKnown     bool                   `protobuf:"varint,95,opt,name=legacy_known,json=legacyKnown,proto3" json:"legacy_known,omitempty"`                      // version 7: job.legacy and legacy_kept are certain; otherwise legacy is inferred from the author
 	LegacyKept      bool                   `protobuf:"varint,96,opt,name=legacy_kept,json=legacyKept,proto3" json:"legacy_kept,omitempty"`                         // version 7: it only enables or disables a legacy job
 	unknownFields   protoimpl.UnknownFields
@@ -6579,7 +7258,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6591,7 +7270,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6604,7 +7283,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -6673,6 +7352,13 @@ func (x *JobRecord) GetAuthor() *Author {
 func (x *JobRecord) GetTriggersSinceNs() []int64 {
 	if x != nil {
 		return x.TriggersSinceNs
+	}
+	return nil
+}
+
+func (x *JobRecord) GetFormerTriggers() []*FormerTrigger {
+	if x != nil {
+		return x.FormerTriggers
 	}
 	return nil
 }
@@ -6754,13 +7440,17 @@ type JobState struct {
 	Held             uint64                 `protobuf:"varint,83,opt,name=held,proto3" json:"held,omitempty"`                                                   // version 7, as are the following: of the waiting ones, those that a pause or disabled holds
 	RecentMs         []uint32               `protobuf:"varint,84,rep,packed,name=recent_ms,json=recentMs,proto3" json:"recent_ms,omitempty"`                    // run times of its latest successful attempts, oldest first
 	PausedAfterFence uint64                 `protobuf:"varint,85,opt,name=paused_after_fence,json=pausedAfterFence,proto3" json:"paused_after_fence,omitempty"` // with paused_after: the last fence before that pause
+	BookingsFailed   uint64                 `protobuf:"varint,90,opt,name=bookings_failed,json=bookingsFailed,proto3" json:"bookings_failed,omitempty"`         // version 7: of those that are done, the ones that have failed or were lost
+	Acknowledgement  *Acknowledgement       `protobuf:"bytes,91,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"`                              // version 7; absent: none
+	FailurePause     string                 `protobuf:"bytes,100,opt,name=failure_pause,json=failurePause,proto3" json:"failure_pause,omitempty"`               // version 7, with paused_after: the name of that pause, unless it is the usual one
+	Moved            bool                   `protobuf:"varint,101,opt,name=moved,proto3" json:"moved,omitempty"`                                                // version 7: it has left a defined scope, which may still have executions of it
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6772,7 +7462,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6785,7 +7475,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -7208,6 +7898,34 @@ func (x *JobState) GetPausedAfterFence() uint64 {
 	return 0
 }
 
+func (x *JobState) GetBookingsFailed() uint64 {
+	if x != nil {
+		return x.BookingsFailed
+	}
+	return 0
+}
+
+func (x *JobState) GetAcknowledgement() *Acknowledgement {
+	if x != nil {
+		return x.Acknowledgement
+	}
+	return nil
+}
+
+func (x *JobState) GetFailurePause() string {
+	if x != nil {
+		return x.FailurePause
+	}
+	return ""
+}
+
+func (x *JobState) GetMoved() bool {
+	if x != nil {
+		return x.Moved
+	}
+	return false
+}
+
 // FiredSpan is the times from_ns, from_ns + step_ns, and so on up to to_ns.
 type FiredSpan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7220,7 +7938,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7232,7 +7950,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7245,7 +7963,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -7284,7 +8002,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7296,7 +8014,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7309,7 +8027,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -7372,7 +8090,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7384,7 +8102,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7397,7 +8115,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Forecast) GetJob() string {
@@ -7476,7 +8194,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7488,7 +8206,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7501,7 +8219,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -7551,13 +8269,14 @@ type BackfillRecord struct {
 	CreatedNs     int64                  `protobuf:"varint,7,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
 	ClosedNs      int64                  `protobuf:"varint,8,opt,name=closed_ns,json=closedNs,proto3" json:"closed_ns,omitempty"`
 	Author        *Author                `protobuf:"bytes,9,opt,name=author,proto3" json:"author,omitempty"`
+	Reach         []string               `protobuf:"bytes,100,rep,name=reach,proto3" json:"reach,omitempty"` // version 7: the scopes in which its author had the role run; none: all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7569,7 +8288,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7582,7 +8301,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -7648,6 +8367,13 @@ func (x *BackfillRecord) GetAuthor() *Author {
 	return nil
 }
 
+func (x *BackfillRecord) GetReach() []string {
+	if x != nil {
+		return x.Reach
+	}
+	return nil
+}
+
 // BackfillJob counts the executions of one job in a backfill.
 type BackfillJob struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7660,13 +8386,14 @@ type BackfillJob struct {
 	Skipped       uint64                 `protobuf:"varint,7,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	Ends          []uint32               `protobuf:"varint,8,rep,packed,name=ends,proto3" json:"ends,omitempty"`                                   // as in JobState; only while the backfill is open
 	FailedDates   []int32                `protobuf:"varint,80,rep,packed,name=failed_dates,json=failedDates,proto3" json:"failed_dates,omitempty"` // version 7: on which a run did not succeed, ascending
+	Scope         string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                                       // version 7: of the job when it joined
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7678,7 +8405,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7691,7 +8418,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -7757,6 +8484,13 @@ func (x *BackfillJob) GetFailedDates() []int32 {
 	return nil
 }
 
+func (x *BackfillJob) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // Spans is a histogram of durations, with four buckets per doubling.
 type Spans struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7768,7 +8502,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7780,7 +8514,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7793,7 +8527,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -7811,72 +8545,78 @@ func (x *Spans) GetCounts() []byte {
 }
 
 type ExecutionRecord struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
-	JobVersion    uint64                 `protobuf:"varint,3,opt,name=job_version,json=jobVersion,proto3" json:"job_version,omitempty"` // from version 7, it follows edits until the execution has members
-	JobName       string                 `protobuf:"bytes,4,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
-	Cause         uint32                 `protobuf:"varint,5,opt,name=cause,proto3" json:"cause,omitempty"`
-	DueNs         int64                  `protobuf:"varint,6,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"` // 0: manual or chain
-	RequestId     string                 `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Parent        uint64                 `protobuf:"varint,8,opt,name=parent,proto3" json:"parent,omitempty"` // chain: the execution that ended last
-	Root          uint64                 `protobuf:"varint,9,opt,name=root,proto3" json:"root,omitempty"`     // chain: the first execution of the tree; itself otherwise
-	Parents       []*Parent              `protobuf:"bytes,10,rep,name=parents,proto3" json:"parents,omitempty"`
-	CreatedNs     int64                  `protobuf:"varint,11,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
-	State         uint32                 `protobuf:"varint,12,opt,name=state,proto3" json:"state,omitempty"`
-	Outcome       uint32                 `protobuf:"varint,13,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	Reason        string                 `protobuf:"bytes,14,opt,name=reason,proto3" json:"reason,omitempty"`         // of the outcome
-	Blocker       uint64                 `protobuf:"varint,15,opt,name=blocker,proto3" json:"blocker,omitempty"`      // the execution that caused a skip
-	Cancelling    string                 `protobuf:"bytes,16,opt,name=cancelling,proto3" json:"cancelling,omitempty"` // the reason, once further attempts are prevented
-	Slots         []*SlotRecord          `protobuf:"bytes,17,rep,name=slots,proto3" json:"slots,omitempty"`
-	StartedNs     int64                  `protobuf:"varint,18,opt,name=started_ns,json=startedNs,proto3" json:"started_ns,omitempty"`
-	ClosedNs      int64                  `protobuf:"varint,19,opt,name=closed_ns,json=closedNs,proto3" json:"closed_ns,omitempty"`
-	SkippedToNs   int64                  `protobuf:"varint,20,opt,name=skipped_to_ns,json=skippedToNs,proto3" json:"skipped_to_ns,omitempty"` // a skipped span: due_ns to skipped_to_ns
-	Ready         bool                   `protobuf:"varint,21,opt,name=ready,proto3" json:"ready,omitempty"`                                  // the overlap policy lets it run; it waits for members
-	Replacing     uint64                 `protobuf:"varint,22,opt,name=replacing,proto3" json:"replacing,omitempty"`                          // waits for the end of this execution
-	ClosedIndex   uint64                 `protobuf:"varint,23,opt,name=closed_index,json=closedIndex,proto3" json:"closed_index,omitempty"`
-	CreatedTerm   uint64                 `protobuf:"varint,24,opt,name=created_term,json=createdTerm,proto3" json:"created_term,omitempty"`    // of the leader that stamped created_ns
-	Skips         uint64                 `protobuf:"varint,25,opt,name=skips,proto3" json:"skips,omitempty"`                                   // version 3: number of skips in this record; a gap of missed due times counts as one; 0: not skipped
-	Rank          uint32                 `protobuf:"varint,26,opt,name=rank,proto3" json:"rank,omitempty"`                                     // version 5: waiting executions are placed by ascending rank, then by id; 0 in earlier versions
-	Watch         *Watch                 `protobuf:"bytes,27,opt,name=watch,proto3" json:"watch,omitempty"`                                    // version 5; absent: slow alerts are off, or the usual duration is unknown
-	Missed        bool                   `protobuf:"varint,28,opt,name=missed,proto3" json:"missed,omitempty"`                                 // version 5: it did not start in time, which is reported once
-	Early         bool                   `protobuf:"varint,29,opt,name=early,proto3" json:"early,omitempty"`                                   // version 6: its due time was ahead again after the cluster's time stepped back
-	Pause         string                 `protobuf:"bytes,30,opt,name=pause,proto3" json:"pause,omitempty"`                                    // version 6: the pause for which it was skipped
-	Date          int32                  `protobuf:"varint,35,opt,name=date,proto3" json:"date,omitempty"`                                     // version 6, as are the following: that it runs for
-	WaitsFor      []string               `protobuf:"bytes,36,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`              // the jobs that have not ended as its wait_for requires
-	ReleasedNs    int64                  `protobuf:"varint,37,opt,name=released_ns,json=releasedNs,proto3" json:"released_ns,omitempty"`       // when its wait for other jobs, or for its turn in a backfill, ended; 0: there was none
-	ReleasedTerm  uint64                 `protobuf:"varint,38,opt,name=released_term,json=releasedTerm,proto3" json:"released_term,omitempty"` // of the leader that stamped released_ns
-	Backfill      uint64                 `protobuf:"varint,39,opt,name=backfill,proto3" json:"backfill,omitempty"`                             // that it belongs to; 0: none
-	Parallel      uint32                 `protobuf:"varint,40,opt,name=parallel,proto3" json:"parallel,omitempty"`                             // of that backfill
-	Booking       string                 `protobuf:"bytes,41,opt,name=booking,proto3" json:"booking,omitempty"`                                // the key of the booking that it was created for
-	Source        string                 `protobuf:"bytes,42,opt,name=source,proto3" json:"source,omitempty"`                                  // of that booking
-	Prefers       string                 `protobuf:"bytes,43,opt,name=prefers,proto3" json:"prefers,omitempty"`                                // the member that it is placed on while that is present and suits
-	Given         *Values                `protobuf:"bytes,46,opt,name=given,proto3" json:"given,omitempty"`                                    // for this run
-	Inherited     *Values                `protobuf:"bytes,47,opt,name=inherited,proto3" json:"inherited,omitempty"`                            // the parameters of its root
-	Members       []string               `protobuf:"bytes,48,rep,name=members,proto3" json:"members,omitempty"`                                // it runs on exactly these; none: where its job's placement says
-	ByMember      bool                   `protobuf:"varint,49,opt,name=by_member,json=byMember,proto3" json:"by_member,omitempty"`             // its results are objects by member
-	Repairs       uint64                 `protobuf:"varint,50,opt,name=repairs,proto3" json:"repairs,omitempty"`                               // the execution that it replaces; 0: none
-	RepairedBy    uint64                 `protobuf:"varint,51,opt,name=repaired_by,json=repairedBy,proto3" json:"repaired_by,omitempty"`
-	Author        *Author                `protobuf:"bytes,52,opt,name=author,proto3" json:"author,omitempty"`                                                                             // of a repair or a booking
-	Carried       map[string]*Values     `protobuf:"bytes,53,rep,name=carried,proto3" json:"carried,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of a repair: the results of the members that had succeeded
-	Marked        bool                   `protobuf:"varint,54,opt,name=marked,proto3" json:"marked,omitempty"`                                                                            // a repair that was marked as done, and did not run
-	Results       map[string]string      `protobuf:"bytes,55,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with marked
-	Scope         string                 `protobuf:"bytes,60,opt,name=scope,proto3" json:"scope,omitempty"`                                                                               // of its job when it fired
-	Elsewhere     bool                   `protobuf:"varint,61,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`                                                                      // pings start and end it, not a member
-	RunId         string                 `protobuf:"bytes,62,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`                                                                  // of these pings
-	TookNs        int64                  `protobuf:"varint,80,opt,name=took_ns,json=tookNs,proto3" json:"took_ns,omitempty"`                                                              // version 7: its run time by monotonic clocks, once it is closed; 0: unknown
-	Held          string                 `protobuf:"bytes,81,opt,name=held,proto3" json:"held,omitempty"`                                                                                 // version 7, as are the following: the gate.Wait that holds it, or did when it ended; "": none
-	HeldBy        string                 `protobuf:"bytes,82,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                                                               // the name of that pause
-	Forced        bool                   `protobuf:"varint,83,opt,name=forced,proto3" json:"forced,omitempty"`                                                                            // a person has released it, so nothing holds it again
-	Revision      uint32                 `protobuf:"varint,84,opt,name=revision,proto3" json:"revision,omitempty"`                                                                        // how often an edit or a hold has changed its timers
-	WasHeld       bool                   `protobuf:"varint,85,opt,name=was_held,json=wasHeld,proto3" json:"was_held,omitempty"`                                                           // a hold has delayed it
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Id             uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Uid            uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	JobVersion     uint64                 `protobuf:"varint,3,opt,name=job_version,json=jobVersion,proto3" json:"job_version,omitempty"` // from version 7, it follows edits until the execution has members
+	JobName        string                 `protobuf:"bytes,4,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
+	Cause          uint32                 `protobuf:"varint,5,opt,name=cause,proto3" json:"cause,omitempty"`
+	DueNs          int64                  `protobuf:"varint,6,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"` // 0: manual or chain
+	RequestId      string                 `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Parent         uint64                 `protobuf:"varint,8,opt,name=parent,proto3" json:"parent,omitempty"` // chain: the execution that ended last
+	Root           uint64                 `protobuf:"varint,9,opt,name=root,proto3" json:"root,omitempty"`     // chain: the first execution of the tree; itself otherwise
+	Parents        []*Parent              `protobuf:"bytes,10,rep,name=parents,proto3" json:"parents,omitempty"`
+	CreatedNs      int64                  `protobuf:"varint,11,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
+	State          uint32                 `protobuf:"varint,12,opt,name=state,proto3" json:"state,omitempty"`
+	Outcome        uint32                 `protobuf:"varint,13,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	Reason         string                 `protobuf:"bytes,14,opt,name=reason,proto3" json:"reason,omitempty"`         // of the outcome
+	Blocker        uint64                 `protobuf:"varint,15,opt,name=blocker,proto3" json:"blocker,omitempty"`      // the execution that caused a skip
+	Cancelling     string                 `protobuf:"bytes,16,opt,name=cancelling,proto3" json:"cancelling,omitempty"` // the reason, once further attempts are prevented
+	Slots          []*SlotRecord          `protobuf:"bytes,17,rep,name=slots,proto3" json:"slots,omitempty"`
+	StartedNs      int64                  `protobuf:"varint,18,opt,name=started_ns,json=startedNs,proto3" json:"started_ns,omitempty"`
+	ClosedNs       int64                  `protobuf:"varint,19,opt,name=closed_ns,json=closedNs,proto3" json:"closed_ns,omitempty"`
+	SkippedToNs    int64                  `protobuf:"varint,20,opt,name=skipped_to_ns,json=skippedToNs,proto3" json:"skipped_to_ns,omitempty"` // a skipped span: due_ns to skipped_to_ns
+	Ready          bool                   `protobuf:"varint,21,opt,name=ready,proto3" json:"ready,omitempty"`                                  // the overlap policy lets it run; it waits for members
+	Replacing      uint64                 `protobuf:"varint,22,opt,name=replacing,proto3" json:"replacing,omitempty"`                          // waits for the end of this execution
+	ClosedIndex    uint64                 `protobuf:"varint,23,opt,name=closed_index,json=closedIndex,proto3" json:"closed_index,omitempty"`
+	CreatedTerm    uint64                 `protobuf:"varint,24,opt,name=created_term,json=createdTerm,proto3" json:"created_term,omitempty"`    // of the leader that stamped created_ns
+	Skips          uint64                 `protobuf:"varint,25,opt,name=skips,proto3" json:"skips,omitempty"`                                   // version 3: number of skips in this record; a gap of missed due times counts as one; 0: not skipped
+	Rank           uint32                 `protobuf:"varint,26,opt,name=rank,proto3" json:"rank,omitempty"`                                     // version 5: waiting executions are placed by ascending rank, then by id; 0 in earlier versions
+	Watch          *Watch                 `protobuf:"bytes,27,opt,name=watch,proto3" json:"watch,omitempty"`                                    // version 5; absent: slow alerts are off, or the usual duration is unknown
+	Missed         bool                   `protobuf:"varint,28,opt,name=missed,proto3" json:"missed,omitempty"`                                 // version 5: it did not start in time, which is reported once
+	Early          bool                   `protobuf:"varint,29,opt,name=early,proto3" json:"early,omitempty"`                                   // version 6: its due time was ahead again after the cluster's time stepped back
+	Pause          string                 `protobuf:"bytes,30,opt,name=pause,proto3" json:"pause,omitempty"`                                    // version 6: the pause for which it was skipped
+	Date           int32                  `protobuf:"varint,35,opt,name=date,proto3" json:"date,omitempty"`                                     // version 6, as are the following: that it runs for
+	WaitsFor       []string               `protobuf:"bytes,36,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`              // the jobs that have not ended as its wait_for requires
+	ReleasedNs     int64                  `protobuf:"varint,37,opt,name=released_ns,json=releasedNs,proto3" json:"released_ns,omitempty"`       // when its wait for other jobs, or for its turn in a backfill, ended; 0: there was none
+	ReleasedTerm   uint64                 `protobuf:"varint,38,opt,name=released_term,json=releasedTerm,proto3" json:"released_term,omitempty"` // of the leader that stamped released_ns
+	Backfill       uint64                 `protobuf:"varint,39,opt,name=backfill,proto3" json:"backfill,omitempty"`                             // that it belongs to; 0: none
+	Parallel       uint32                 `protobuf:"varint,40,opt,name=parallel,proto3" json:"parallel,omitempty"`                             // of that backfill
+	Booking        string                 `protobuf:"bytes,41,opt,name=booking,proto3" json:"booking,omitempty"`                                // the key of the booking that it was created for
+	Source         string                 `protobuf:"bytes,42,opt,name=source,proto3" json:"source,omitempty"`                                  // of that booking
+	Prefers        string                 `protobuf:"bytes,43,opt,name=prefers,proto3" json:"prefers,omitempty"`                                // the member that it is placed on while that is present and suits; see seen_by
+	SeenBy         []string               `protobuf:"bytes,70,rep,name=seen_by,json=seenBy,proto3" json:"seen_by,omitempty"`                    // version 7: the members that have seen its file; it runs on no other
+	Given          *Values                `protobuf:"bytes,46,opt,name=given,proto3" json:"given,omitempty"`                                    // for this run
+	Inherited      *Values                `protobuf:"bytes,47,opt,name=inherited,proto3" json:"inherited,omitempty"`                            // the parameters of its root
+	Members        []string               `protobuf:"bytes,48,rep,name=members,proto3" json:"members,omitempty"`                                // it runs on exactly these; none: where its job's placement says
+	ByMember       bool                   `protobuf:"varint,49,opt,name=by_member,json=byMember,proto3" json:"by_member,omitempty"`             // its results are objects by member
+	Repairs        uint64                 `protobuf:"varint,50,opt,name=repairs,proto3" json:"repairs,omitempty"`                               // the execution that it replaces; 0: none
+	RepairedBy     uint64                 `protobuf:"varint,51,opt,name=repaired_by,json=repairedBy,proto3" json:"repaired_by,omitempty"`
+	Author         *Author                `protobuf:"bytes,52,opt,name=author,proto3" json:"author,omitempty"`                                                                                                              // of a repair or a booking; from version 7 also of a run by hand or a backfill
+	Carried        map[string]*Values     `protobuf:"bytes,53,rep,name=carried,proto3" json:"carried,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`                                  // of a repair: the results of the members that had succeeded
+	Marked         bool                   `protobuf:"varint,54,opt,name=marked,proto3" json:"marked,omitempty"`                                                                                                             // a repair that was marked as done, and did not run
+	Results        map[string]string      `protobuf:"bytes,55,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`                                  // with marked
+	Scope          string                 `protobuf:"bytes,60,opt,name=scope,proto3" json:"scope,omitempty"`                                                                                                                // of its job when it fired
+	Elsewhere      bool                   `protobuf:"varint,61,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`                                                                                                       // pings start and end it, not a member
+	RunId          string                 `protobuf:"bytes,62,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`                                                                                                   // of these pings
+	TookNs         int64                  `protobuf:"varint,80,opt,name=took_ns,json=tookNs,proto3" json:"took_ns,omitempty"`                                                                                               // version 7: its run time by monotonic clocks, once it is closed; 0: unknown
+	Held           string                 `protobuf:"bytes,81,opt,name=held,proto3" json:"held,omitempty"`                                                                                                                  // version 7, as are the following: the gate.Wait that holds it, or did when it ended; "": none
+	HeldBy         string                 `protobuf:"bytes,82,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                                                                                                // the name of that pause
+	Forced         bool                   `protobuf:"varint,83,opt,name=forced,proto3" json:"forced,omitempty"`                                                                                                             // a person has released it, so nothing holds it again
+	Revision       uint32                 `protobuf:"varint,84,opt,name=revision,proto3" json:"revision,omitempty"`                                                                                                         // how often an edit or a hold has changed its timers
+	WasHeld        bool                   `protobuf:"varint,85,opt,name=was_held,json=wasHeld,proto3" json:"was_held,omitempty"`                                                                                            // a hold has delayed it
+	RepairsBooking string                 `protobuf:"bytes,90,opt,name=repairs_booking,json=repairsBooking,proto3" json:"repairs_booking,omitempty"`                                                                        // version 7: of a repair, the key of the booking whose run it replaces
+	HandOver       *HandOver              `protobuf:"bytes,91,opt,name=hand_over,json=handOver,proto3" json:"hand_over,omitempty"`                                                                                          // version 7: only while it is open, from when it has slots
+	SealedResults  map[string][]byte      `protobuf:"bytes,92,rep,name=sealed_results,json=sealedResults,proto3" json:"sealed_results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 7: with marked; see Handed
+	Values         []*Value               `protobuf:"bytes,95,rep,name=values,proto3" json:"values,omitempty"`                                                                                                              // not stored: only in a list that asks for them
+	UnderQuota     bool                   `protobuf:"varint,110,opt,name=under_quota,json=underQuota,proto3" json:"under_quota,omitempty"`                                                                                  // version 7: its scope has a quota of runs, which it uses like a resource
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7888,7 +8628,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7901,7 +8641,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -8177,6 +8917,13 @@ func (x *ExecutionRecord) GetPrefers() string {
 	return ""
 }
 
+func (x *ExecutionRecord) GetSeenBy() []string {
+	if x != nil {
+		return x.SeenBy
+	}
+	return nil
+}
+
 func (x *ExecutionRecord) GetGiven() *Values {
 	if x != nil {
 		return x.Given
@@ -8310,6 +9057,41 @@ func (x *ExecutionRecord) GetWasHeld() bool {
 	return false
 }
 
+func (x *ExecutionRecord) GetRepairsBooking() string {
+	if x != nil {
+		return x.RepairsBooking
+	}
+	return ""
+}
+
+func (x *ExecutionRecord) GetHandOver() *HandOver {
+	if x != nil {
+		return x.HandOver
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetSealedResults() map[string][]byte {
+	if x != nil {
+		return x.SealedResults
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetValues() []*Value {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetUnderQuota() bool {
+	if x != nil {
+		return x.UnderQuota
+	}
+	return false
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8324,7 +9106,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8336,7 +9118,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8349,7 +9131,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -8397,13 +9179,16 @@ type Parent struct {
 	ExitCode      int64                  `protobuf:"varint,5,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"` // version 6, as are the following
 	Results       map[string]string      `protobuf:"bytes,6,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	LeftOut       []string               `protobuf:"bytes,7,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // members whose results did not fit
+	Stdout        []byte                 `protobuf:"bytes,90,opt,name=stdout,proto3" json:"stdout,omitempty"`                 // version 7, as are the following; see Handed
+	Cut           bool                   `protobuf:"varint,91,opt,name=cut,proto3" json:"cut,omitempty"`
+	Sealed        *Values                `protobuf:"bytes,92,opt,name=sealed,proto3" json:"sealed,omitempty"` // with the scope of the execution
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8415,7 +9200,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8428,7 +9213,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Parent) GetJob() string {
@@ -8480,6 +9265,27 @@ func (x *Parent) GetLeftOut() []string {
 	return nil
 }
 
+func (x *Parent) GetStdout() []byte {
+	if x != nil {
+		return x.Stdout
+	}
+	return nil
+}
+
+func (x *Parent) GetCut() bool {
+	if x != nil {
+		return x.Cut
+	}
+	return false
+}
+
+func (x *Parent) GetSealed() *Values {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
 type SlotRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         uint32                 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"` // StateRunning, StateBackoff, StateClosed
@@ -8493,13 +9299,14 @@ type SlotRecord struct {
 	Attempts      []*AttemptRecord       `protobuf:"bytes,9,rep,name=attempts,proto3" json:"attempts,omitempty"`
 	BackoffTerm   uint64                 `protobuf:"varint,10,opt,name=backoff_term,json=backoffTerm,proto3" json:"backoff_term,omitempty"` // of the leader that stamped backoff_set_ns
 	Orphaned      bool                   `protobuf:"varint,80,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                          // version 7: see MarkOrphan; only while it runs
+	Handed        *Handed                `protobuf:"bytes,90,opt,name=handed,proto3" json:"handed,omitempty"`                               // version 7: by its last attempt. A closed execution keeps only what is sealed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8511,7 +9318,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8524,7 +9331,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -8604,6 +9411,13 @@ func (x *SlotRecord) GetOrphaned() bool {
 	return false
 }
 
+func (x *SlotRecord) GetHanded() *Handed {
+	if x != nil {
+		return x.Handed
+	}
+	return nil
+}
+
 type AttemptRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	N             uint32                 `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
@@ -8621,7 +9435,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8633,7 +9447,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8646,7 +9460,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -8728,7 +9542,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8740,7 +9554,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8753,7 +9567,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -8822,7 +9636,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8834,7 +9648,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8847,7 +9661,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -8906,13 +9720,14 @@ type RequestRecord struct {
 	AtNs          int64                  `protobuf:"varint,3,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`
 	IssuedNs      int64                  `protobuf:"varint,4,opt,name=issued_ns,json=issuedNs,proto3" json:"issued_ns,omitempty"`
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
+	Scope         string                 `protobuf:"bytes,110,opt,name=scope,proto3" json:"scope,omitempty"` // version 7: the defined scope that it counts for when there are too many
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8924,7 +9739,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8937,7 +9752,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -8975,6 +9790,13 @@ func (x *RequestRecord) GetIndex() uint64 {
 	return 0
 }
 
+func (x *RequestRecord) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // Notification waits in the outbox until it is delivered. Each has one receiver, so that a receiver
 // that is down causes no duplicates for another. It contains everything needed to send it, as the
 // job and the execution may be removed first.
@@ -9002,7 +9824,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9014,7 +9836,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9027,7 +9849,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -9154,7 +9976,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9166,7 +9988,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9179,7 +10001,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -9218,7 +10040,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9230,7 +10052,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9243,7 +10065,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -9302,13 +10124,14 @@ type TokenRecord struct {
 	CreatedNs     int64                  `protobuf:"varint,9,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
 	UsedNs        int64                  `protobuf:"varint,10,opt,name=used_ns,json=usedNs,proto3" json:"used_ns,omitempty"` // the start of the day, UTC, of its last use
 	Author        *Author                `protobuf:"bytes,11,opt,name=author,proto3" json:"author,omitempty"`
+	Aliases       []string               `protobuf:"bytes,120,rep,name=aliases,proto3" json:"aliases,omitempty"` // version 7: the names under which its author has logged in since
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9320,7 +10143,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9333,7 +10156,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -9413,6 +10236,13 @@ func (x *TokenRecord) GetAuthor() *Author {
 	return nil
 }
 
+func (x *TokenRecord) GetAliases() []string {
+	if x != nil {
+		return x.Aliases
+	}
+	return nil
+}
+
 // Booking asks for one run of a job. Version 6.
 type Booking struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9420,20 +10250,25 @@ type Booking struct {
 	AtNs          int64                  `protobuf:"varint,2,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // when it may start; once it is done, when it ended
 	Dated         bool                   `protobuf:"varint,3,opt,name=dated,proto3" json:"dated,omitempty"`           // the request gave that time
 	Date          int32                  `protobuf:"varint,4,opt,name=date,proto3" json:"date,omitempty"`
-	Values        *Values                `protobuf:"bytes,5,opt,name=values,proto3" json:"values,omitempty"` // only while it waits
+	Values        *Values                `protobuf:"bytes,5,opt,name=values,proto3" json:"values,omitempty"` // while it waits and, from version 7, after a run that did not succeed
 	Source        string                 `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
 	Member        string                 `protobuf:"bytes,7,opt,name=member,proto3" json:"member,omitempty"`
 	Author        *Author                `protobuf:"bytes,8,opt,name=author,proto3" json:"author,omitempty"`
 	Execution     uint64                 `protobuf:"varint,9,opt,name=execution,proto3" json:"execution,omitempty"` // 0: it waits, or was cancelled
 	Outcome       uint32                 `protobuf:"varint,10,opt,name=outcome,proto3" json:"outcome,omitempty"`    // OutcomeNone until it is done
 	Reason        string                 `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
+	SeenBy        []string               `protobuf:"bytes,12,rep,name=seen_by,json=seenBy,proto3" json:"seen_by,omitempty"` // version 7: the members that have seen its file
+	DueNs         int64                  `protobuf:"varint,90,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"`   // version 7, as is the following: of a run that did not succeed; 0: its values were not kept
+	Body          *Body                  `protobuf:"bytes,91,opt,name=body,proto3" json:"body,omitempty"`                   // until a run has succeeded
+	Job           string                 `protobuf:"bytes,92,opt,name=job,proto3" json:"job,omitempty"`                     // only in answers to a search
+	Scope         string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                // version 7, with due_ns: of that run, which owns the values and the body
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9445,7 +10280,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9458,7 +10293,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Booking) GetKey() string {
@@ -9538,6 +10373,102 @@ func (x *Booking) GetReason() string {
 	return ""
 }
 
+func (x *Booking) GetSeenBy() []string {
+	if x != nil {
+		return x.SeenBy
+	}
+	return nil
+}
+
+func (x *Booking) GetDueNs() int64 {
+	if x != nil {
+		return x.DueNs
+	}
+	return 0
+}
+
+func (x *Booking) GetBody() *Body {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *Booking) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Booking) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+// Body is a call or message in which a parameter had no value that fits. A retry reads it again.
+type Body struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Content       []byte                 `protobuf:"bytes,1,opt,name=content,proto3" json:"content,omitempty"`
+	Sealed        bool                   `protobuf:"varint,2,opt,name=sealed,proto3" json:"sealed,omitempty"`                                 // encrypted like secrets, unless the cluster has no key
+	DroppedBytes  uint64                 `protobuf:"varint,3,opt,name=dropped_bytes,json=droppedBytes,proto3" json:"dropped_bytes,omitempty"` // its size, if it was too long to keep
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Body) Reset() {
+	*x = Body{}
+	mi := &file_orrery_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Body) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Body) ProtoMessage() {}
+
+func (x *Body) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Body.ProtoReflect.Descriptor instead.
+func (*Body) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *Body) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+func (x *Body) GetSealed() bool {
+	if x != nil {
+		return x.Sealed
+	}
+	return false
+}
+
+func (x *Body) GetDroppedBytes() uint64 {
+	if x != nil {
+		return x.DroppedBytes
+	}
+	return 0
+}
+
 // NamedRecord is one version of a named definition. Version 6.
 type NamedRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9545,14 +10476,16 @@ type NamedRecord struct {
 	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	UpdatedNs     int64                  `protobuf:"varint,3,opt,name=updated_ns,json=updatedNs,proto3" json:"updated_ns,omitempty"` // not before any earlier stamp; a calendar's version applies to later due times
 	Author        *Author                `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
-	Revision      uint64                 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"` // that it began
+	Revision      uint64                 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`                                  // that it began
+	ReservesUsers bool                   `protobuf:"varint,100,opt,name=reserves_users,json=reservesUsers,proto3" json:"reserves_users,omitempty"` // version 7, of a scope: jobs outside the defined scopes never run as its users
+	Addresses     []string               `protobuf:"bytes,120,rep,name=addresses,proto3" json:"addresses,omitempty"`                               // version 7, of a scope: the entries of its roles with "@" and no prefix that match no group
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9564,7 +10497,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9577,7 +10510,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -9615,6 +10548,20 @@ func (x *NamedRecord) GetRevision() uint64 {
 	return 0
 }
 
+func (x *NamedRecord) GetReservesUsers() bool {
+	if x != nil {
+		return x.ReservesUsers
+	}
+	return false
+}
+
+func (x *NamedRecord) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
 // Catalog holds named definitions, with everything that is needed to interpret them.
 type Catalog struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9628,7 +10575,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9640,7 +10587,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9653,7 +10600,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -9704,7 +10651,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9716,7 +10663,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9729,7 +10676,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -9816,7 +10763,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9828,7 +10775,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9841,7 +10788,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -9877,7 +10824,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9889,7 +10836,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9902,7 +10849,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -9929,7 +10876,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9941,7 +10888,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9954,7 +10901,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -10011,7 +10958,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10023,7 +10970,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10036,7 +10983,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -10265,7 +11212,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10277,7 +11224,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10290,7 +11237,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -10379,7 +11326,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10391,7 +11338,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10404,7 +11351,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -10601,7 +11548,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10613,7 +11560,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10626,7 +11573,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -10665,7 +11612,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10677,7 +11624,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10690,7 +11637,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -10782,7 +11729,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10794,7 +11741,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10807,7 +11754,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -10837,7 +11784,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10849,7 +11796,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10862,7 +11809,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AskHash) GetMember() string {
@@ -10907,7 +11854,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10919,7 +11866,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10932,7 +11879,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -10980,6 +11927,8 @@ type WatchedTrigger struct {
 	Secrets       map[string][]byte      `protobuf:"bytes,5,rep,name=secrets,proto3" json:"secrets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the trigger, as in RunAttempt
 	SinceNs       int64                  `protobuf:"varint,6,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`                                                           // since when the job has had it
 	EachMember    bool                   `protobuf:"varint,7,opt,name=each_member,json=eachMember,proto3" json:"each_member,omitempty"`                                                  // the job runs on all members, so each has its own files
+	Former        []*FormerTrigger       `protobuf:"bytes,8,rep,name=former,proto3" json:"former,omitempty"`                                                                             // what these select counts from their time, the rest from since_ns
+	GivesBack     bool                   `protobuf:"varint,9,opt,name=gives_back,json=givesBack,proto3" json:"gives_back,omitempty"`                                                     // a message that cannot start returns to its broker, and the leader knows only_asks
 	Confinement   *Confinement           `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"`                                                                  // of its job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -10987,7 +11936,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10999,7 +11948,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11012,7 +11961,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -11064,11 +12013,87 @@ func (x *WatchedTrigger) GetEachMember() bool {
 	return false
 }
 
+func (x *WatchedTrigger) GetFormer() []*FormerTrigger {
+	if x != nil {
+		return x.Former
+	}
+	return nil
+}
+
+func (x *WatchedTrigger) GetGivesBack() bool {
+	if x != nil {
+		return x.GivesBack
+	}
+	return false
+}
+
 func (x *WatchedTrigger) GetConfinement() *Confinement {
 	if x != nil {
 		return x.Confinement
 	}
 	return nil
+}
+
+// FormerTrigger is a pattern or a subject that an edit has replaced. What it had not booked yet still runs, if its
+// successor selects that too.
+type FormerTrigger struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Trigger       *JobTrigger            `protobuf:"bytes,1,opt,name=trigger,proto3" json:"trigger,omitempty"` // with only that option
+	SinceNs       int64                  `protobuf:"varint,2,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`
+	Successor     uint32                 `protobuf:"varint,3,opt,name=successor,proto3" json:"successor,omitempty"` // its position among the job's triggers
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerTrigger) Reset() {
+	*x = FormerTrigger{}
+	mi := &file_orrery_proto_msgTypes[121]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerTrigger) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerTrigger) ProtoMessage() {}
+
+func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[121]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
+func (*FormerTrigger) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{121}
+}
+
+func (x *FormerTrigger) GetTrigger() *JobTrigger {
+	if x != nil {
+		return x.Trigger
+	}
+	return nil
+}
+
+func (x *FormerTrigger) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *FormerTrigger) GetSuccessor() uint32 {
+	if x != nil {
+		return x.Successor
+	}
+	return 0
 }
 
 // NotLeader: the reply of a member that got a message for the leader. leader may be "".
@@ -11082,7 +12107,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11094,7 +12119,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11107,7 +12132,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -11136,7 +12161,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11148,7 +12173,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11161,7 +12186,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -11189,7 +12214,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11201,7 +12226,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11214,7 +12239,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -11244,7 +12269,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11256,7 +12281,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11269,7 +12294,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -11307,7 +12332,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11319,7 +12344,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11332,7 +12357,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -11393,13 +12418,14 @@ type RunAttempt struct {
 	Params        *Values           `protobuf:"bytes,27,opt,name=params,proto3" json:"params,omitempty"`
 	Confinement   *Confinement      `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"` // by the current definition of its scope; absent: none
 	Legacy        bool              `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"`          // of the job: see orrery.Job.Legacy
+	HandOver      *HandOver         `protobuf:"bytes,90,opt,name=hand_over,json=handOver,proto3" json:"hand_over,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11411,7 +12437,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11424,7 +12450,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -11595,6 +12621,13 @@ func (x *RunAttempt) GetLegacy() bool {
 	return false
 }
 
+func (x *RunAttempt) GetHandOver() *HandOver {
+	if x != nil {
+		return x.HandOver
+	}
+	return nil
+}
+
 // Confinement mirrors orrery.Confinement.
 type Confinement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11607,7 +12640,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11619,7 +12652,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11632,7 +12665,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Confinement) GetScope() string {
@@ -11669,7 +12702,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11681,7 +12714,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11694,7 +12727,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -11740,7 +12773,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11752,7 +12785,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11765,7 +12798,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -11816,7 +12849,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11828,7 +12861,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11841,7 +12874,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -11885,7 +12918,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11897,7 +12930,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11910,7 +12943,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -11947,7 +12980,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11959,7 +12992,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11972,7 +13005,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -12013,7 +13046,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12025,7 +13058,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12038,7 +13071,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -12065,7 +13098,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12077,7 +13110,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12090,7 +13123,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -12146,7 +13179,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12158,7 +13191,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12171,7 +13204,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -12246,9 +13279,13 @@ type Request struct {
 	//	*Request_WriteToken
 	//	*Request_ListTokens
 	//	*Request_Identify
+	//	*Request_Trial
+	//	*Request_Detach
 	//	*Request_Ping
 	//	*Request_RerunEarly
 	//	*Request_Release
+	//	*Request_Attention
+	//	*Request_Acknowledge
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -12256,7 +13293,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12268,7 +13305,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12281,7 +13318,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Request) GetRequestId() string {
@@ -12695,6 +13732,24 @@ func (x *Request) GetIdentify() *IdentifyRequest {
 	return nil
 }
 
+func (x *Request) GetTrial() *TrialRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Trial); ok {
+			return x.Trial
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetDetach() *Detach {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Detach); ok {
+			return x.Detach
+		}
+	}
+	return nil
+}
+
 func (x *Request) GetPing() *PingRequest {
 	if x != nil {
 		if x, ok := x.Body.(*Request_Ping); ok {
@@ -12717,6 +13772,24 @@ func (x *Request) GetRelease() *Release {
 	if x != nil {
 		if x, ok := x.Body.(*Request_Release); ok {
 			return x.Release
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetAttention() *AttentionRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Attention); ok {
+			return x.Attention
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetAcknowledge() *Acknowledge {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Acknowledge); ok {
+			return x.Acknowledge
 		}
 	}
 	return nil
@@ -12892,6 +13965,14 @@ type Request_Identify struct {
 	Identify *IdentifyRequest `protobuf:"bytes,53,opt,name=identify,proto3,oneof"`
 }
 
+type Request_Trial struct {
+	Trial *TrialRequest `protobuf:"bytes,130,opt,name=trial,proto3,oneof"`
+}
+
+type Request_Detach struct {
+	Detach *Detach `protobuf:"bytes,131,opt,name=detach,proto3,oneof"`
+}
+
 type Request_Ping struct {
 	Ping *PingRequest `protobuf:"bytes,60,opt,name=ping,proto3,oneof"`
 }
@@ -12902,6 +13983,14 @@ type Request_RerunEarly struct {
 
 type Request_Release struct {
 	Release *Release `protobuf:"bytes,81,opt,name=release,proto3,oneof"`
+}
+
+type Request_Attention struct {
+	Attention *AttentionRequest `protobuf:"bytes,82,opt,name=attention,proto3,oneof"`
+}
+
+type Request_Acknowledge struct {
+	Acknowledge *Acknowledge `protobuf:"bytes,83,opt,name=acknowledge,proto3,oneof"`
 }
 
 func (*Request_PutJob) isRequest_Body() {}
@@ -12986,11 +14075,19 @@ func (*Request_ListTokens) isRequest_Body() {}
 
 func (*Request_Identify) isRequest_Body() {}
 
+func (*Request_Trial) isRequest_Body() {}
+
+func (*Request_Detach) isRequest_Body() {}
+
 func (*Request_Ping) isRequest_Body() {}
 
 func (*Request_RerunEarly) isRequest_Body() {}
 
 func (*Request_Release) isRequest_Body() {}
+
+func (*Request_Attention) isRequest_Body() {}
+
+func (*Request_Acknowledge) isRequest_Body() {}
 
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
@@ -13003,7 +14100,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13015,7 +14112,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13028,7 +14125,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -13057,7 +14154,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13069,7 +14166,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13082,7 +14179,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -13099,6 +14196,290 @@ func (x *IdentifyRequest) GetHash() []byte {
 	return nil
 }
 
+// TrialRequest asks what the state would object to in some writes. It changes nothing.
+type TrialRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	JobsAdded     map[string]int64       `protobuf:"bytes,110,rep,name=jobs_added,json=jobsAdded,proto3" json:"jobs_added,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // in the last part: how many jobs all parts bring into each scope
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Named         []*Named               `protobuf:"bytes,2,rep,name=named,proto3" json:"named,omitempty"`                           // written first, in order
+	Jobs          *WriteJobs             `protobuf:"bytes,3,opt,name=jobs,proto3" json:"jobs,omitempty"`                             // without bases, versions and due times
+	Partial       bool                   `protobuf:"varint,4,opt,name=partial,proto3" json:"partial,omitempty"`                      // the list has more jobs, so each is only checked on its own
+	ForWriter     bool                   `protobuf:"varint,5,opt,name=for_writer,json=forWriter,proto3" json:"for_writer,omitempty"` // the author may only read, and asks for somebody who may write
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrialRequest) Reset() {
+	*x = TrialRequest{}
+	mi := &file_orrery_proto_msgTypes[140]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrialRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrialRequest) ProtoMessage() {}
+
+func (x *TrialRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[140]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
+func (*TrialRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{140}
+}
+
+func (x *TrialRequest) GetJobsAdded() map[string]int64 {
+	if x != nil {
+		return x.JobsAdded
+	}
+	return nil
+}
+
+func (x *TrialRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *TrialRequest) GetNamed() []*Named {
+	if x != nil {
+		return x.Named
+	}
+	return nil
+}
+
+func (x *TrialRequest) GetJobs() *WriteJobs {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *TrialRequest) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
+func (x *TrialRequest) GetForWriter() bool {
+	if x != nil {
+		return x.ForWriter
+	}
+	return false
+}
+
+// Objection is why a write would be refused.
+type Objection struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // of a named definition; "": a job
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // "": it is about the jobs together
+	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
+	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Objection) Reset() {
+	*x = Objection{}
+	mi := &file_orrery_proto_msgTypes[141]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Objection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Objection) ProtoMessage() {}
+
+func (x *Objection) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[141]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Objection.ProtoReflect.Descriptor instead.
+func (*Objection) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{141}
+}
+
+func (x *Objection) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Objection) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Objection) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *Objection) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+// Detach ends the dependencies of other scopes' jobs on a job.
+type Detach struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"` // of the dependents; "": all but the job's own
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Detach) Reset() {
+	*x = Detach{}
+	mi := &file_orrery_proto_msgTypes[142]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Detach) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Detach) ProtoMessage() {}
+
+func (x *Detach) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[142]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Detach.ProtoReflect.Descriptor instead.
+func (*Detach) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{142}
+}
+
+func (x *Detach) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Detach) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+// Pipeline is a CI system's ID tokens that a scope trusts.
+type Pipeline struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Issuer        string                 `protobuf:"bytes,2,opt,name=issuer,proto3" json:"issuer,omitempty"`
+	Audience      string                 `protobuf:"bytes,3,opt,name=audience,proto3" json:"audience,omitempty"`
+	Claims        map[string]string      `protobuf:"bytes,4,rep,name=claims,proto3" json:"claims,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Role          uint32                 `protobuf:"varint,5,opt,name=role,proto3" json:"role,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pipeline) Reset() {
+	*x = Pipeline{}
+	mi := &file_orrery_proto_msgTypes[143]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pipeline) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pipeline) ProtoMessage() {}
+
+func (x *Pipeline) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[143]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
+func (*Pipeline) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{143}
+}
+
+func (x *Pipeline) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Pipeline) GetIssuer() string {
+	if x != nil {
+		return x.Issuer
+	}
+	return ""
+}
+
+func (x *Pipeline) GetAudience() string {
+	if x != nil {
+		return x.Audience
+	}
+	return ""
+}
+
+func (x *Pipeline) GetClaims() map[string]string {
+	if x != nil {
+		return x.Claims
+	}
+	return nil
+}
+
+func (x *Pipeline) GetRole() uint32 {
+	if x != nil {
+		return x.Role
+	}
+	return 0
+}
+
 // WriteJobsRequest has the fields of WriteJobs.
 type WriteJobsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13111,7 +14492,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13123,7 +14504,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13136,7 +14517,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -13172,7 +14553,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13184,7 +14565,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13197,7 +14578,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -13226,7 +14607,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13238,7 +14619,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13251,7 +14632,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -13292,7 +14673,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13304,7 +14685,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13317,7 +14698,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *JobRequest) GetName() string {
@@ -13348,7 +14729,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13360,7 +14741,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13373,7 +14754,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -13415,7 +14796,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13427,7 +14808,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13440,7 +14821,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *RunRequest) GetName() string {
@@ -13473,7 +14854,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13485,7 +14866,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13498,7 +14879,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -13519,7 +14900,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13531,7 +14912,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13544,7 +14925,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -13585,7 +14966,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13597,7 +14978,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13610,7 +14991,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -13681,7 +15062,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13693,7 +15074,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13706,7 +15087,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -13743,7 +15124,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13755,7 +15136,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13768,7 +15149,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -13801,7 +15182,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13813,7 +15194,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13826,7 +15207,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -13847,7 +15228,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13859,7 +15240,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13872,7 +15253,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -13900,7 +15281,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13912,7 +15293,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13925,7 +15306,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -13952,14 +15333,15 @@ func (x *GetJobRequest) GetFormer() bool {
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
-	Dropped       bool                   `protobuf:"varint,90,opt,name=dropped,proto3" json:"dropped,omitempty"` // also list the dropped writes
+	Dropped       bool                   `protobuf:"varint,90,opt,name=dropped,proto3" json:"dropped,omitempty"`                         // also list the dropped writes
+	FillsAtNs     int64                  `protobuf:"varint,110,opt,name=fills_at_ns,json=fillsAtNs,proto3" json:"fills_at_ns,omitempty"` // also list the quotas and the tables that are full, as of this time; 0: do not
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13971,7 +15353,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13984,7 +15366,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -14001,6 +15383,13 @@ func (x *StatusRequest) GetDropped() bool {
 	return false
 }
 
+func (x *StatusRequest) GetFillsAtNs() int64 {
+	if x != nil {
+		return x.FillsAtNs
+	}
+	return 0
+}
+
 // StatsRequest asks for the outcomes of executions, by day.
 type StatsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14012,7 +15401,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14024,7 +15413,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14037,7 +15426,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -14069,18 +15458,20 @@ type ListJobsRequest struct {
 	Brief      bool                   `protobuf:"varint,11,opt,name=brief,proto3" json:"brief,omitempty"` // only the states, without definitions or dependents
 	After      string                 `protobuf:"bytes,12,opt,name=after,proto3" json:"after,omitempty"`  // only names after this one, for paging at no cost for earlier pages; requires order by name
 	// Only with find_jobs.
-	Search        string `protobuf:"bytes,13,opt,name=search,proto3" json:"search,omitempty"`  // in name, display name, owner or command, ignoring case
-	Masked        bool   `protobuf:"varint,14,opt,name=masked,proto3" json:"masked,omitempty"` // search ignores text that may be a secret
-	Owner         string `protobuf:"bytes,15,opt,name=owner,proto3" json:"owner,omitempty"`
-	Executor      string `protobuf:"bytes,16,opt,name=executor,proto3" json:"executor,omitempty"`
-	Running       bool   `protobuf:"varint,17,opt,name=running,proto3" json:"running,omitempty"` // an execution has started and not ended
+	Search        string   `protobuf:"bytes,13,opt,name=search,proto3" json:"search,omitempty"`  // in name, display name, owner or command, ignoring case
+	Masked        bool     `protobuf:"varint,14,opt,name=masked,proto3" json:"masked,omitempty"` // search ignores text that may be a secret
+	Owner         string   `protobuf:"bytes,15,opt,name=owner,proto3" json:"owner,omitempty"`
+	Executor      string   `protobuf:"bytes,16,opt,name=executor,proto3" json:"executor,omitempty"`
+	Running       bool     `protobuf:"varint,17,opt,name=running,proto3" json:"running,omitempty"`        // an execution has started and not ended
+	Description   string   `protobuf:"bytes,95,opt,name=description,proto3" json:"description,omitempty"` // version 7: part of it, ignoring case
+	Attention     []string `protobuf:"bytes,19,rep,name=attention,proto3" json:"attention,omitempty"`     // with the status attention: the jobs that need it, which only the leader knows
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14092,7 +15483,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14105,7 +15496,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -14227,6 +15618,20 @@ func (x *ListJobsRequest) GetRunning() bool {
 	return false
 }
 
+func (x *ListJobsRequest) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *ListJobsRequest) GetAttention() []string {
+	if x != nil {
+		return x.Attention
+	}
+	return nil
+}
+
 // ListRunsRequest asks for the latest runs of jobs: executions that started, or ended without being
 // skipped.
 type ListRunsRequest struct {
@@ -14240,7 +15645,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14252,7 +15657,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14265,7 +15670,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -14300,7 +15705,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14312,7 +15717,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14325,7 +15730,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -14354,7 +15759,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14366,7 +15771,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14379,7 +15784,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -14422,13 +15827,14 @@ type ListExecutionsRequest struct {
 	Causes        []uint32               `protobuf:"varint,15,rep,packed,name=causes,proto3" json:"causes,omitempty"`       // any of these, each its CauseKind plus one
 	Member        string                 `protobuf:"bytes,16,opt,name=member,proto3" json:"member,omitempty"`               // an attempt was assigned to this member
 	Reasons       []string               `protobuf:"bytes,17,rep,name=reasons,proto3" json:"reasons,omitempty"`             // any of these reasons; none: all
+	Values        bool                   `protobuf:"varint,18,opt,name=values,proto3" json:"values,omitempty"`              // each execution has its values; older releases ignore this
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14440,7 +15846,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14453,7 +15859,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -14575,6 +15981,13 @@ func (x *ListExecutionsRequest) GetReasons() []string {
 	return nil
 }
 
+func (x *ListExecutionsRequest) GetValues() bool {
+	if x != nil {
+		return x.Values
+	}
+	return false
+}
+
 type ListSecretsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
@@ -14586,7 +15999,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14598,7 +16011,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14611,7 +16024,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -14649,7 +16062,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14661,7 +16074,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14674,7 +16087,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -14724,16 +16137,18 @@ type BookRequest struct {
 	Member    string                 `protobuf:"bytes,7,opt,name=member,proto3" json:"member,omitempty"`                         // where it runs; "": anywhere
 	Unchecked bool                   `protobuf:"varint,8,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                  // nobody can be told that the values do not fit, so the run fails instead
 	NeedsRoom bool                   `protobuf:"varint,9,opt,name=needs_room,json=needsRoom,proto3" json:"needs_room,omitempty"` // store nothing unless it starts at once
-	// Version 7: the key that the same file had before an edit of the job's targets. If this member has booked that one,
-	// nothing is stored.
+	// Version 7: the key that the same file had before an edit of the job's targets, or the same message in an earlier
+	// release. If that is booked with the same member, nothing is stored.
 	OtherKey      string `protobuf:"bytes,80,opt,name=other_key,json=otherKey,proto3" json:"other_key,omitempty"`
+	OnlyAsks      bool   `protobuf:"varint,81,opt,name=only_asks,json=onlyAsks,proto3" json:"only_asks,omitempty"` // version 7, with needs_room: store nothing, even if it could start
+	Body          *Body  `protobuf:"bytes,90,opt,name=body,proto3" json:"body,omitempty"`                          // version 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14745,7 +16160,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14758,7 +16173,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *BookRequest) GetName() string {
@@ -14831,6 +16246,20 @@ func (x *BookRequest) GetOtherKey() string {
 	return ""
 }
 
+func (x *BookRequest) GetOnlyAsks() bool {
+	if x != nil {
+		return x.OnlyAsks
+	}
+	return false
+}
+
+func (x *BookRequest) GetBody() *Body {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
 // PingRequest reports on a run of a job elsewhere.
 type PingRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -14852,7 +16281,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14864,7 +16293,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14877,7 +16306,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *PingRequest) GetName() string {
@@ -14985,16 +16414,19 @@ type ListBookingsRequest struct {
 	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
 	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                         // only this one, in any state; it must exist
 	Done          bool                   `protobuf:"varint,4,opt,name=done,proto3" json:"done,omitempty"`                      // those that are done instead
+	Failed        bool                   `protobuf:"varint,90,opt,name=failed,proto3" json:"failed,omitempty"`                 // version 7, as is the following: those that have failed or were lost instead
+	Body          bool                   `protobuf:"varint,91,opt,name=body,proto3" json:"body,omitempty"`                     // with key: include the body
 	AfterNs       int64                  `protobuf:"varint,5,opt,name=after_ns,json=afterNs,proto3" json:"after_ns,omitempty"` // of the last one in an answer that was cut, as is the following
 	AfterKey      string                 `protobuf:"bytes,6,opt,name=after_key,json=afterKey,proto3" json:"after_key,omitempty"`
-	Limit         uint64                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"` // 0: as many as fit
+	Limit         uint64                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`   // 0: as many as fit
+	Search        string                 `protobuf:"bytes,92,opt,name=search,proto3" json:"search,omitempty"` // version 7: instead of job, those of all jobs with this in their key. The answer is cut if not all keys were examined
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15006,7 +16438,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15019,7 +16451,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -15050,6 +16482,20 @@ func (x *ListBookingsRequest) GetDone() bool {
 	return false
 }
 
+func (x *ListBookingsRequest) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
+}
+
+func (x *ListBookingsRequest) GetBody() bool {
+	if x != nil {
+		return x.Body
+	}
+	return false
+}
+
 func (x *ListBookingsRequest) GetAfterNs() int64 {
 	if x != nil {
 		return x.AfterNs
@@ -15071,6 +16517,13 @@ func (x *ListBookingsRequest) GetLimit() uint64 {
 	return 0
 }
 
+func (x *ListBookingsRequest) GetSearch() string {
+	if x != nil {
+		return x.Search
+	}
+	return ""
+}
+
 // ResourceUseRequest asks who holds and who waits for resources, of the cluster or of members.
 type ResourceUseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -15083,7 +16536,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15095,7 +16548,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15108,7 +16561,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -15149,7 +16602,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15161,7 +16614,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15174,7 +16627,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -15243,7 +16696,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15255,7 +16708,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15268,7 +16721,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -15310,19 +16763,23 @@ type Response struct {
 	Backfills     []*BackfillRecord      `protobuf:"bytes,24,rep,name=backfills,proto3" json:"backfills,omitempty"`
 	Forecasts     []*Forecast            `protobuf:"bytes,25,rep,name=forecasts,proto3" json:"forecasts,omitempty"`
 	Bookings      []*Booking             `protobuf:"bytes,26,rep,name=bookings,proto3" json:"bookings,omitempty"`
-	Resources     []*ResourceUse         `protobuf:"bytes,27,rep,name=resources,proto3" json:"resources,omitempty"` // in the order of the request
-	Values        []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"`       // get_execution
-	Tokens        []*TokenRecord         `protobuf:"bytes,35,rep,name=tokens,proto3" json:"tokens,omitempty"`       // without hashes
-	Grants        []*Grant               `protobuf:"bytes,36,rep,name=grants,proto3" json:"grants,omitempty"`       // identify: the highest role in each scope, by scope
-	Scoped        bool                   `protobuf:"varint,37,opt,name=scoped,proto3" json:"scoped,omitempty"`      // with status and identify: a scope is defined, so nobody is anonymous
-	Dropped       []*DroppedWrite        `protobuf:"bytes,90,rep,name=dropped,proto3" json:"dropped,omitempty"`     // with status, on request: by job
+	Resources     []*ResourceUse         `protobuf:"bytes,27,rep,name=resources,proto3" json:"resources,omitempty"`    // in the order of the request
+	Values        []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"`          // get_execution
+	Tokens        []*TokenRecord         `protobuf:"bytes,35,rep,name=tokens,proto3" json:"tokens,omitempty"`          // without hashes
+	Grants        []*Grant               `protobuf:"bytes,36,rep,name=grants,proto3" json:"grants,omitempty"`          // identify: the highest role in each scope, by scope
+	Scoped        bool                   `protobuf:"varint,37,opt,name=scoped,proto3" json:"scoped,omitempty"`         // with status and identify: a scope is defined, so nobody is anonymous
+	Objections    []*Objection           `protobuf:"bytes,130,rep,name=objections,proto3" json:"objections,omitempty"` // trial
+	Dropped       []*DroppedWrite        `protobuf:"bytes,90,rep,name=dropped,proto3" json:"dropped,omitempty"`        // with status, on request: by job
+	Concerns      []*Concern             `protobuf:"bytes,91,rep,name=concerns,proto3" json:"concerns,omitempty"`      // attention, in no order; cut says that there are more
+	Quotas        []*Fill                `protobuf:"bytes,110,rep,name=quotas,proto3" json:"quotas,omitempty"`         // with status, on request: of the reader's scopes, by scope
+	Full          []*Fill                `protobuf:"bytes,111,rep,name=full,proto3" json:"full,omitempty"`             // likewise: the shared tables that are full, or in which a scope has used its share
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15334,7 +16791,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15347,7 +16804,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -15546,9 +17003,37 @@ func (x *Response) GetScoped() bool {
 	return false
 }
 
+func (x *Response) GetObjections() []*Objection {
+	if x != nil {
+		return x.Objections
+	}
+	return nil
+}
+
 func (x *Response) GetDropped() []*DroppedWrite {
 	if x != nil {
 		return x.Dropped
+	}
+	return nil
+}
+
+func (x *Response) GetConcerns() []*Concern {
+	if x != nil {
+		return x.Concerns
+	}
+	return nil
+}
+
+func (x *Response) GetQuotas() []*Fill {
+	if x != nil {
+		return x.Quotas
+	}
+	return nil
+}
+
+func (x *Response) GetFull() []*Fill {
+	if x != nil {
+		return x.Full
 	}
 	return nil
 }
@@ -15567,7 +17052,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15579,7 +17064,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15592,7 +17077,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -15642,7 +17127,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15654,7 +17139,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15667,7 +17152,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -15707,7 +17192,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15719,7 +17204,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15732,7 +17217,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *Run) GetId() uint64 {
@@ -15808,7 +17293,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15820,7 +17305,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15833,7 +17318,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -15959,7 +17444,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15971,7 +17456,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15984,7 +17469,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -16012,13 +17497,14 @@ type SecretView struct {
 	Uses          uint64                 `protobuf:"varint,6,opt,name=uses,proto3" json:"uses,omitempty"`    // how many jobs refer to it
 	Sealed        []byte                 `protobuf:"bytes,7,opt,name=sealed,proto3" json:"sealed,omitempty"` // only on request; never passed on to clients
 	Scope         string                 `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`
+	Notifies      []string               `protobuf:"bytes,140,rep,name=notifies,proto3" json:"notifies,omitempty"` // the scopes whose notify uses it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16030,7 +17516,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16043,7 +17529,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *SecretView) GetName() string {
@@ -16102,6 +17588,13 @@ func (x *SecretView) GetScope() string {
 	return ""
 }
 
+func (x *SecretView) GetNotifies() []string {
+	if x != nil {
+		return x.Notifies
+	}
+	return nil
+}
+
 // ResourceUse says who holds and who waits for a resource. Retries that wait are not included.
 type ResourceUse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -16120,7 +17613,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16132,7 +17625,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16145,7 +17638,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -16211,6 +17704,91 @@ func (x *ResourceUse) GetPosition() uint64 {
 	return 0
 }
 
+// Fill is how much of a quota, or of a table that all scopes share, is used.
+type Fill struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Of            string                 `protobuf:"bytes,1,opt,name=of,proto3" json:"of,omitempty"`                // an orrery.Quota, or one of the Table constants of package store
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`          // of a table: that has used its share, or loses rows; "": none that is defined
+	Used          int64                  `protobuf:"varint,3,opt,name=used,proto3" json:"used,omitempty"`           // by that scope; by all if the table is exhausted
+	Limit         int64                  `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`         // the quota, or the size of the table
+	Waiting       uint64                 `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`     // executions that are in line for the quota
+	Exhausted     bool                   `protobuf:"varint,6,opt,name=exhausted,proto3" json:"exhausted,omitempty"` // the table refuses everybody
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Fill) Reset() {
+	*x = Fill{}
+	mi := &file_orrery_proto_msgTypes[181]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Fill) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Fill) ProtoMessage() {}
+
+func (x *Fill) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[181]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Fill.ProtoReflect.Descriptor instead.
+func (*Fill) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{181}
+}
+
+func (x *Fill) GetOf() string {
+	if x != nil {
+		return x.Of
+	}
+	return ""
+}
+
+func (x *Fill) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Fill) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *Fill) GetLimit() int64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *Fill) GetWaiting() uint64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *Fill) GetExhausted() bool {
+	if x != nil {
+		return x.Exhausted
+	}
+	return false
+}
+
 type ResourceUser struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
@@ -16223,7 +17801,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16235,7 +17813,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16248,7 +17826,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -16293,7 +17871,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16305,7 +17883,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16318,7 +17896,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -16369,7 +17947,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16381,7 +17959,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16394,7 +17972,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -16437,7 +18015,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16449,7 +18027,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16462,7 +18040,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -16565,14 +18143,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a7\n" +
 	"\tUsesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01J\x04\b\x1e\x10\x1f\"\xa2\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01J\x04\b\x1e\x10\x1f\"\xbe\x01\n" +
 	"\x05Param\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\rR\x04type\x12\x18\n" +
 	"\achoices\x18\x02 \x03(\tR\achoices\x12\x1d\n" +
 	"\adefault\x18\x03 \x01(\tH\x00R\adefault\x88\x01\x01\x12\x12\n" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x16\n" +
 	"\x06secret\x18\x05 \x01(\bR\x06secret\x12\x14\n" +
-	"\x05about\x18\x06 \x01(\tR\x05aboutB\n" +
+	"\x05about\x18\x06 \x01(\tR\x05about\x12\x1a\n" +
+	"\bposition\x18\a \x01(\rR\bpositionB\n" +
 	"\n" +
 	"\b_default\"\x9a\x01\n" +
 	"\n" +
@@ -16642,20 +18221,27 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05pause\x18\x05 \x01(\v2\x10.orrery.v1.PauseR\x05pause\x12\x1a\n" +
 	"\bcapacity\x18\x06 \x01(\x03R\bcapacity\x12\x14\n" +
 	"\x05scope\x18\a \x01(\tR\x05scope\x12$\n" +
-	"\x04team\x18\b \x01(\v2\x10.orrery.v1.ScopeR\x04team\"\xaf\x02\n" +
+	"\x04team\x18\b \x01(\v2\x10.orrery.v1.ScopeR\x04team\"\xf6\x03\n" +
 	"\x05Scope\x127\n" +
 	"\amembers\x18\x01 \x03(\v2\x1d.orrery.v1.Scope.MembersEntryR\amembers\x12\x15\n" +
 	"\x06run_as\x18\x02 \x03(\tR\x05runAs\x12\x18\n" +
 	"\asecrets\x18\x03 \x03(\tR\asecrets\x12&\n" +
-	"\x05roles\x18\x04 \x03(\v2\x10.orrery.v1.GrantR\x05roles\x12\x16\n" +
+	"\x05roles\x18\x04 \x03(\v2\x10.orrery.v1.GrantR\x05roles\x12 \n" +
+	"\vread_tokens\x18\x82\x01 \x03(\tR\n" +
+	"readTokens\x122\n" +
+	"\tpipelines\x18\x83\x01 \x03(\v2\x13.orrery.v1.PipelineR\tpipelines\x12\x16\n" +
 	"\x06notify\x18\x05 \x03(\tR\x06notify\x12\x1f\n" +
 	"\vnotify_when\x18\x06 \x01(\rR\n" +
 	"notifyWhen\x12\x1f\n" +
 	"\vowner_email\x18\a \x01(\tR\n" +
-	"ownerEmail\x1a:\n" +
+	"ownerEmail\x124\n" +
+	"\x06quotas\x18n \x03(\v2\x1c.orrery.v1.Scope.QuotasEntryR\x06quotas\x1a:\n" +
 	"\fMembersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"G\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
+	"\vQuotasEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"G\n" +
 	"\x05Grant\x12\x14\n" +
 	"\x05scope\x18\x01 \x01(\tR\x05scope\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\rR\x04role\x12\x14\n" +
@@ -16706,7 +18292,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\bFireTime\x12\x15\n" +
 	"\x06due_ns\x18\x01 \x01(\x03R\x05dueNs\x12\x19\n" +
 	"\bcatch_up\x18\x02 \x01(\bR\acatchUp\x12\x12\n" +
-	"\x04date\x18\x03 \x01(\x05R\x04date\"\xc7\x02\n" +
+	"\x04date\x18\x03 \x01(\x05R\x04date\"\xf2\x02\n" +
 	"\x06Result\x12\x1c\n" +
 	"\tsucceeded\x18\x01 \x01(\bR\tsucceeded\x12\x1b\n" +
 	"\texit_code\x18\x02 \x01(\x03R\bexitCode\x12\x16\n" +
@@ -16717,10 +18303,21 @@ const file_orrery_proto_rawDesc = "" +
 	"finishedNs\x12\x16\n" +
 	"\x06output\x18\x06 \x01(\fR\x06output\x12\x1c\n" +
 	"\ttruncated\x18\a \x01(\bR\ttruncated\x128\n" +
-	"\aresults\x18\b \x03(\v2\x1e.orrery.v1.Result.ResultsEntryR\aresults\x1a:\n" +
+	"\aresults\x18\b \x03(\v2\x1e.orrery.v1.Result.ResultsEntryR\aresults\x12)\n" +
+	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\"\n" +
+	"\bHandOver\x12\x16\n" +
+	"\x06secret\x18\x01 \x03(\tR\x06secret\"\xbc\x01\n" +
+	"\x06Handed\x12\x16\n" +
+	"\x06output\x18\x01 \x01(\fR\x06output\x12\x16\n" +
+	"\x06stdout\x18\x02 \x01(\fR\x06stdout\x12\x10\n" +
+	"\x03cut\x18\x03 \x01(\bR\x03cut\x125\n" +
+	"\x06sealed\x18\x04 \x03(\v2\x1d.orrery.v1.Handed.SealedEntryR\x06sealed\x1a9\n" +
+	"\vSealedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"b\n" +
 	"\n" +
 	"AttemptRef\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x12\n" +
@@ -16735,7 +18332,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xd5\x0f\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xbf\x10\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -16781,23 +18378,28 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repair\x128\n" +
 	"\vwrite_token\x182 \x01(\v2\x15.orrery.v1.WriteTokenH\x00R\n" +
 	"writeToken\x12%\n" +
-	"\x04ping\x18< \x01(\v2\x0f.orrery.v1.PingH\x00R\x04ping\x128\n" +
+	"\x04ping\x18< \x01(\v2\x0f.orrery.v1.PingH\x00R\x04ping\x12,\n" +
+	"\x06detach\x18\x82\x01 \x01(\v2\x11.orrery.v1.DetachH\x00R\x06detach\x128\n" +
 	"\vmark_orphan\x18P \x01(\v2\x15.orrery.v1.MarkOrphanH\x00R\n" +
 	"markOrphan\x128\n" +
 	"\vrerun_early\x18Q \x01(\v2\x15.orrery.v1.RerunEarlyH\x00R\n" +
 	"rerunEarly\x12(\n" +
 	"\x05holds\x18R \x01(\v2\x10.orrery.v1.HoldsH\x00R\x05holds\x12.\n" +
-	"\arelease\x18S \x01(\v2\x12.orrery.v1.ReleaseH\x00R\areleaseB\x06\n" +
-	"\x04body\"\xb0\x01\n" +
+	"\arelease\x18S \x01(\v2\x12.orrery.v1.ReleaseH\x00R\arelease\x12:\n" +
+	"\vacknowledge\x18T \x01(\v2\x16.orrery.v1.AcknowledgeH\x00R\vacknowledgeB\x06\n" +
+	"\x04body\"\xfd\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x14\n" +
 	"\x05admin\x18\x04 \x01(\bR\x05admin\x12\x10\n" +
 	"\x03way\x18\x05 \x01(\tR\x03way\x12\x14\n" +
-	"\x05token\x18\x06 \x01(\x04R\x05token\x12\x12\n" +
+	"\x05token\x18\x06 \x01(\x04R\x05token\x12\x1d\n" +
+	"\tpipelines\x18\x82\x01 \x03(\tR\tpipelines\x12\x12\n" +
 	"\x04role\x18\a \x01(\rR\x04role\x12\x16\n" +
-	"\x06groups\x18\b \x03(\tR\x06groups\"5\n" +
+	"\x06groups\x18\b \x03(\tR\x06groups\x12\x16\n" +
+	"\x06person\x18x \x01(\tR\x06person\x12\x14\n" +
+	"\x05proxy\x18y \x01(\x04R\x05proxy\"5\n" +
 	"\aJobBase\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"\x9c\x02\n" +
@@ -16872,17 +18474,25 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x04 \x01(\v2\x11.orrery.v1.ValuesR\x06values\"s\n" +
 	"\rStartBackfill\x12'\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x13.orrery.v1.BackfillR\x04jobs\x129\n" +
-	"\arequest\x18\x02 \x01(\v2\x1f.orrery.v1.StartBackfillRequestR\arequest\":\n" +
+	"\arequest\x18\x02 \x01(\v2\x1f.orrery.v1.StartBackfillRequestR\arequest\"P\n" +
 	"\x0eCancelBackfill\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
-	"\arunning\x18\x02 \x01(\bR\arunning\"\xb0\x01\n" +
+	"\arunning\x18\x02 \x01(\bR\arunning\x12\x14\n" +
+	"\x05reach\x18d \x03(\tR\x05reach\"\xf9\x02\n" +
 	"\x06Repair\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\bR\x04done\x128\n" +
-	"\aresults\x18\x03 \x03(\v2\x1e.orrery.v1.Repair.ResultsEntryR\aresults\x1a:\n" +
+	"\aresults\x18\x03 \x03(\v2\x1e.orrery.v1.Repair.ResultsEntryR\aresults\x12\x10\n" +
+	"\x03job\x18Z \x01(\tR\x03job\x12\x18\n" +
+	"\abooking\x18[ \x01(\tR\abooking\x12)\n" +
+	"\x06values\x18\\ \x01(\v2\x11.orrery.v1.ValuesR\x06values\x125\n" +
+	"\x06sealed\x18] \x03(\v2\x1d.orrery.v1.Repair.SealedEntryR\x06sealed\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x82\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
+	"\vSealedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x82\x01\n" +
 	"\vCheckFinish\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12'\n" +
@@ -16938,7 +18548,44 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x04base\x18\x02 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12\x17\n" +
 	"\anext_ns\x18\x03 \x01(\x03R\x06nextNs\x120\n" +
-	"\x06passed\x18\x04 \x01(\v2\x18.orrery.v1.StartBackfillR\x06passed\".\n" +
+	"\x06passed\x18\x04 \x01(\v2\x18.orrery.v1.StartBackfillR\x06passed\"`\n" +
+	"\vAcknowledge\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
+	"\x05kinds\x18\x02 \x03(\tR\x05kinds\x12\x12\n" +
+	"\x04note\x18\x03 \x01(\tR\x04note\x12\x15\n" +
+	"\x06for_ns\x18\x04 \x01(\x03R\x05forNs\"\x93\x01\n" +
+	"\x0fAcknowledgement\x12\x14\n" +
+	"\x05kinds\x18\x01 \x03(\tR\x05kinds\x12\x12\n" +
+	"\x04note\x18\x02 \x01(\tR\x04note\x12\x10\n" +
+	"\x03who\x18\x03 \x01(\tR\x03who\x12\x13\n" +
+	"\x05at_ns\x18\x04 \x01(\x03R\x04atNs\x12\x19\n" +
+	"\buntil_ns\x18\x05 \x01(\x03R\auntilNs\x12\x14\n" +
+	"\x05scope\x18\x06 \x01(\tR\x05scope\"[\n" +
+	"\x10AttentionRequest\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12\x15\n" +
+	"\x06now_ns\x18\x02 \x01(\x03R\x05nowNs\x12\x10\n" +
+	"\x03job\x18\x03 \x01(\tR\x03job\"\xf7\x03\n" +
+	"\aConcern\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x12\n" +
+	"\x04kind\x18\x04 \x01(\tR\x04kind\x12\x19\n" +
+	"\bsince_ns\x18\x05 \x01(\x03R\asinceNs\x12\x13\n" +
+	"\x05at_ns\x18\x06 \x01(\x03R\x04atNs\x12\x1c\n" +
+	"\texecution\x18\a \x01(\x04R\texecution\x12\x18\n" +
+	"\aculprit\x18\b \x01(\tR\aculprit\x12\x18\n" +
+	"\aforeign\x18\t \x01(\bR\aforeign\x12\x16\n" +
+	"\x06broken\x18\n" +
+	" \x01(\x04R\x06broken\x12\x1c\n" +
+	"\telsewhere\x18\v \x01(\bR\telsewhere\x12\x12\n" +
+	"\x04join\x18\f \x01(\bR\x04join\x12)\n" +
+	"\x06streak\x18\r \x01(\v2\x11.orrery.v1.StreakR\x06streak\x12\x1a\n" +
+	"\bbookings\x18\x0e \x01(\x04R\bbookings\x12'\n" +
+	"\x04late\x18\x0f \x01(\v2\x13.orrery.v1.ForecastR\x04late\x12D\n" +
+	"\x0facknowledgement\x18\x10 \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12\x1c\n" +
+	"\trepairing\x18\x11 \x01(\x04R\trepairing\".\n" +
 	"\x05Holds\x12%\n" +
 	"\x05holds\x18\x01 \x03(\v2\x0f.orrery.v1.HoldR\x05holds\"\x85\x01\n" +
 	"\x04Hold\x12\x14\n" +
@@ -16999,13 +18646,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18\x04 \x01(\tR\x05scope\"8\n" +
 	"\fRemoveSecret\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05force\x18\x02 \x01(\bR\x05force\"\x97\x01\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\"\xb8\x01\n" +
 	"\n" +
 	"WriteToken\x120\n" +
 	"\x06create\x18\x01 \x01(\v2\x16.orrery.v1.TokenRecordH\x00R\x06create\x12\x14\n" +
 	"\x04used\x18\x02 \x01(\x04H\x00R\x04used\x12\x18\n" +
 	"\x06revoke\x18\x03 \x01(\x04H\x00R\x06revoke\x12\x1d\n" +
-	"\trevoke_by\x18\x04 \x01(\tH\x00R\brevokeByB\b\n" +
+	"\trevoke_by\x18\x04 \x01(\tH\x00R\brevokeBy\x12\x1f\n" +
+	"\n" +
+	"end_logins\x18x \x01(\bH\x00R\tendLoginsB\b\n" +
 	"\x06change\"J\n" +
 	"\x04Note\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
@@ -17028,7 +18677,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05by_ns\x18\x01 \x01(\x03R\x04byNs\x12\x1b\n" +
 	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"-\n" +
 	"\aDrained\x12\"\n" +
-	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\xd0\x02\n" +
+	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\x88\x03\n" +
 	"\x06Answer\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x10\n" +
@@ -17043,8 +18692,11 @@ const file_orrery_proto_rawDesc = "" +
 	" \x01(\fR\x04memo\x12\x10\n" +
 	"\x03key\x18\v \x01(\tR\x03key\x12\x17\n" +
 	"\ano_room\x18\f \x01(\bR\x06noRoom\x12\x16\n" +
-	"\x06tokens\x18\r \x03(\x04R\x06tokens\x12\x14\n" +
-	"\x05stale\x18P \x01(\bR\x05stale\"\xe3\a\n" +
+	"\x06tokens\x18\r \x03(\x04R\x06tokens\x12\x1f\n" +
+	"\vlogins_left\x18x \x01(\rR\n" +
+	"loginsLeft\x12\x14\n" +
+	"\x05stale\x18P \x01(\bR\x05stale\x12\x15\n" +
+	"\x05scope\x18\x8c\x01 \x01(\tR\x05scope\"\x86\b\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -17080,7 +18732,8 @@ const file_orrery_proto_rawDesc = "" +
 	"last_token\x18\x1e \x01(\x04R\tlastToken\x12\x12\n" +
 	"\x04held\x18P \x01(\x04R\x04held\x12 \n" +
 	"\fbegan_at_six\x18_ \x01(\bR\n" +
-	"beganAtSix\"\xf8\x02\n" +
+	"beganAtSix\x12!\n" +
+	"\fshares_users\x18d \x01(\bR\vsharesUsers\"\xbb\x03\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -17094,10 +18747,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05admin\x18\b \x01(\bR\x05admin\x12)\n" +
 	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12*\n" +
 	"\x11triggers_since_ns\x18\n" +
-	" \x03(\x03R\x0ftriggersSinceNs\x12!\n" +
+	" \x03(\x03R\x0ftriggersSinceNs\x12A\n" +
+	"\x0fformer_triggers\x18\v \x03(\v2\x18.orrery.v1.FormerTriggerR\x0eformerTriggers\x12!\n" +
 	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\x12\x1f\n" +
 	"\vlegacy_kept\x18` \x01(\bR\n" +
-	"legacyKept\"\xea\x0e\n" +
+	"legacyKept\"\x94\x10\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -17166,7 +18820,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05early\x18Q \x03(\v2\x14.orrery.v1.FiredSpanR\x05early\x12\x12\n" +
 	"\x04held\x18S \x01(\x04R\x04held\x12\x1b\n" +
 	"\trecent_ms\x18T \x03(\rR\brecentMs\x12,\n" +
-	"\x12paused_after_fence\x18U \x01(\x04R\x10pausedAfterFence\"R\n" +
+	"\x12paused_after_fence\x18U \x01(\x04R\x10pausedAfterFence\x12'\n" +
+	"\x0fbookings_failed\x18Z \x01(\x04R\x0ebookingsFailed\x12D\n" +
+	"\x0facknowledgement\x18[ \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12#\n" +
+	"\rfailure_pause\x18d \x01(\tR\ffailurePause\x12\x14\n" +
+	"\x05moved\x18e \x01(\bR\x05moved\"R\n" +
 	"\tFiredSpan\x12\x17\n" +
 	"\afrom_ns\x18\x01 \x01(\x03R\x06fromNs\x12\x13\n" +
 	"\x05to_ns\x18\x02 \x01(\x03R\x04toNs\x12\x17\n" +
@@ -17196,7 +18854,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0flatest_start_ns\x18\x02 \x01(\x03R\rlatestStartNs\x12\x1b\n" +
 	"\tmedian_ns\x18\x03 \x01(\x03R\bmedianNs\x12\x1a\n" +
 	"\bmeasured\x18\x04 \x01(\bR\bmeasured\x12\x12\n" +
-	"\x04done\x18\x05 \x01(\bR\x04done\"\xd7\x02\n" +
+	"\x04done\x18\x05 \x01(\bR\x04done\"\xed\x02\n" +
 	"\x0eBackfillRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x129\n" +
 	"\arequest\x18\x02 \x01(\v2\x1f.orrery.v1.StartBackfillRequestR\arequest\x12*\n" +
@@ -17207,7 +18865,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"created_ns\x18\a \x01(\x03R\tcreatedNs\x12\x1b\n" +
 	"\tclosed_ns\x18\b \x01(\x03R\bclosedNs\x12)\n" +
-	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xee\x01\n" +
+	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x14\n" +
+	"\x05reach\x18d \x03(\tR\x05reach\"\x84\x02\n" +
 	"\vBackfillJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -17217,10 +18876,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\tcancelled\x18\x06 \x01(\x04R\tcancelled\x12\x18\n" +
 	"\askipped\x18\a \x01(\x04R\askipped\x12\x12\n" +
 	"\x04ends\x18\b \x03(\rR\x04ends\x12!\n" +
-	"\ffailed_dates\x18P \x03(\x05R\vfailedDates\"5\n" +
+	"\ffailed_dates\x18P \x03(\x05R\vfailedDates\x12\x14\n" +
+	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xcd\x0e\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xa4\x11\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -17268,7 +18928,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\bparallel\x18( \x01(\rR\bparallel\x12\x18\n" +
 	"\abooking\x18) \x01(\tR\abooking\x12\x16\n" +
 	"\x06source\x18* \x01(\tR\x06source\x12\x18\n" +
-	"\aprefers\x18+ \x01(\tR\aprefers\x12'\n" +
+	"\aprefers\x18+ \x01(\tR\aprefers\x12\x17\n" +
+	"\aseen_by\x18F \x03(\tR\x06seenBy\x12'\n" +
 	"\x05given\x18. \x01(\v2\x11.orrery.v1.ValuesR\x05given\x12/\n" +
 	"\tinherited\x18/ \x01(\v2\x11.orrery.v1.ValuesR\tinherited\x12\x18\n" +
 	"\amembers\x180 \x03(\tR\amembers\x12\x1b\n" +
@@ -17288,19 +18949,28 @@ const file_orrery_proto_rawDesc = "" +
 	"\aheld_by\x18R \x01(\tR\x06heldBy\x12\x16\n" +
 	"\x06forced\x18S \x01(\bR\x06forced\x12\x1a\n" +
 	"\brevision\x18T \x01(\rR\brevision\x12\x19\n" +
-	"\bwas_held\x18U \x01(\bR\awasHeld\x1aM\n" +
+	"\bwas_held\x18U \x01(\bR\awasHeld\x12'\n" +
+	"\x0frepairs_booking\x18Z \x01(\tR\x0erepairsBooking\x120\n" +
+	"\thand_over\x18[ \x01(\v2\x13.orrery.v1.HandOverR\bhandOver\x12T\n" +
+	"\x0esealed_results\x18\\ \x03(\v2-.orrery.v1.ExecutionRecord.SealedResultsEntryR\rsealedResults\x12(\n" +
+	"\x06values\x18_ \x03(\v2\x10.orrery.v1.ValueR\x06values\x12\x1f\n" +
+	"\vunder_quota\x18n \x01(\bR\n" +
+	"underQuota\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"s\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
+	"\x12SealedResultsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"s\n" +
 	"\x05Watch\x12\x15\n" +
 	"\x06set_ns\x18\x01 \x01(\x03R\x05setNs\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x15\n" +
 	"\x06for_ns\x18\x03 \x01(\x03R\x05forNs\x12\x14\n" +
 	"\x05usual\x18\x04 \x01(\bR\x05usual\x12\x12\n" +
-	"\x04slow\x18\x05 \x01(\bR\x04slow\"\x98\x02\n" +
+	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xed\x02\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x18\n" +
@@ -17308,10 +18978,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06output\x18\x04 \x01(\fR\x06output\x12\x1b\n" +
 	"\texit_code\x18\x05 \x01(\x03R\bexitCode\x128\n" +
 	"\aresults\x18\x06 \x03(\v2\x1e.orrery.v1.Parent.ResultsEntryR\aresults\x12\x19\n" +
-	"\bleft_out\x18\a \x03(\tR\aleftOut\x1a:\n" +
+	"\bleft_out\x18\a \x03(\tR\aleftOut\x12\x16\n" +
+	"\x06stdout\x18Z \x01(\fR\x06stdout\x12\x10\n" +
+	"\x03cut\x18[ \x01(\bR\x03cut\x12)\n" +
+	"\x06sealed\x18\\ \x01(\v2\x11.orrery.v1.ValuesR\x06sealed\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdb\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x86\x03\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -17325,7 +18998,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\battempts\x18\t \x03(\v2\x18.orrery.v1.AttemptRecordR\battempts\x12!\n" +
 	"\fbackoff_term\x18\n" +
 	" \x01(\x04R\vbackoffTerm\x12\x1a\n" +
-	"\borphaned\x18P \x01(\bR\borphaned\"\xf8\x01\n" +
+	"\borphaned\x18P \x01(\bR\borphaned\x12)\n" +
+	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\"\xf8\x01\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -17354,14 +19028,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\adecided\x18\x04 \x03(\x04R\adecided\x12/\n" +
 	"\tinherited\x18\x05 \x01(\v2\x11.orrery.v1.ValuesR\tinherited\x12\x16\n" +
 	"\x06broken\x18\x06 \x03(\x04R\x06broken\x12\x1a\n" +
-	"\brepaired\x18\a \x01(\bR\brepaired\"\xa1\x01\n" +
+	"\brepaired\x18\a \x01(\bR\brepaired\"\xb7\x01\n" +
 	"\rRequestRecord\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12)\n" +
 	"\x06answer\x18\x02 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12\x13\n" +
 	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\x12\x1b\n" +
 	"\tissued_ns\x18\x04 \x01(\x03R\bissuedNs\x12\x14\n" +
-	"\x05index\x18\x05 \x01(\x04R\x05index\"\xae\x04\n" +
+	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x14\n" +
+	"\x05scope\x18n \x01(\tR\x05scope\"\xae\x04\n" +
 	"\fNotification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x10\n" +
@@ -17393,7 +19068,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x15\n" +
 	"\x06set_ns\x18\x04 \x01(\x03R\x05setNs\x12)\n" +
 	"\x06author\x18\x05 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x14\n" +
-	"\x05scope\x18\x06 \x01(\tR\x05scope\"\x9f\x02\n" +
+	"\x05scope\x18\x06 \x01(\tR\x05scope\"\xb9\x02\n" +
 	"\vTokenRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x12\n" +
@@ -17408,7 +19083,8 @@ const file_orrery_proto_rawDesc = "" +
 	"created_ns\x18\t \x01(\x03R\tcreatedNs\x12\x17\n" +
 	"\aused_ns\x18\n" +
 	" \x01(\x03R\x06usedNs\x12)\n" +
-	"\x06author\x18\v \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xb0\x02\n" +
+	"\x06author\x18\v \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x18\n" +
+	"\aaliases\x18x \x03(\tR\aaliases\"\xad\x03\n" +
 	"\aBooking\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x14\n" +
@@ -17421,14 +19097,25 @@ const file_orrery_proto_rawDesc = "" +
 	"\texecution\x18\t \x01(\x04R\texecution\x12\x18\n" +
 	"\aoutcome\x18\n" +
 	" \x01(\rR\aoutcome\x12\x16\n" +
-	"\x06reason\x18\v \x01(\tR\x06reason\"\xb5\x01\n" +
+	"\x06reason\x18\v \x01(\tR\x06reason\x12\x17\n" +
+	"\aseen_by\x18\f \x03(\tR\x06seenBy\x12\x15\n" +
+	"\x06due_ns\x18Z \x01(\x03R\x05dueNs\x12#\n" +
+	"\x04body\x18[ \x01(\v2\x0f.orrery.v1.BodyR\x04body\x12\x10\n" +
+	"\x03job\x18\\ \x01(\tR\x03job\x12\x14\n" +
+	"\x05scope\x18d \x01(\tR\x05scope\"]\n" +
+	"\x04Body\x12\x18\n" +
+	"\acontent\x18\x01 \x01(\fR\acontent\x12\x16\n" +
+	"\x06sealed\x18\x02 \x01(\bR\x06sealed\x12#\n" +
+	"\rdropped_bytes\x18\x03 \x01(\x04R\fdroppedBytes\"\xfa\x01\n" +
 	"\vNamedRecord\x12&\n" +
 	"\x05named\x18\x01 \x01(\v2\x10.orrery.v1.NamedR\x05named\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x1d\n" +
 	"\n" +
 	"updated_ns\x18\x03 \x01(\x03R\tupdatedNs\x12)\n" +
 	"\x06author\x18\x04 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x1a\n" +
-	"\brevision\x18\x05 \x01(\x04R\brevision\"\xa4\x01\n" +
+	"\brevision\x18\x05 \x01(\x04R\brevision\x12%\n" +
+	"\x0ereserves_users\x18d \x01(\bR\rreservesUsers\x12\x1c\n" +
+	"\taddresses\x18x \x03(\tR\taddresses\"\xa4\x01\n" +
 	"\aCatalog\x120\n" +
 	"\arecords\x18\x01 \x03(\v2\x16.orrery.v1.NamedRecordR\arecords\x120\n" +
 	"\x06config\x18\x02 \x01(\v2\x18.orrery.v1.ClusterConfigR\x06config\x12\x1a\n" +
@@ -17563,7 +19250,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05round\x18\x02 \x01(\x04R\x05round\x12\x14\n" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x04 \x01(\x04R\x04hash\x12\x16\n" +
-	"\x06chosen\x18\x05 \x01(\x04R\x06chosen\"\xe5\x03\n" +
+	"\x06chosen\x18\x05 \x01(\x04R\x06chosen\"\xb6\x04\n" +
 	"\x0eWatchedTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12/\n" +
@@ -17572,14 +19259,21 @@ const file_orrery_proto_rawDesc = "" +
 	"\asecrets\x18\x05 \x03(\v2&.orrery.v1.WatchedTrigger.SecretsEntryR\asecrets\x12\x19\n" +
 	"\bsince_ns\x18\x06 \x01(\x03R\asinceNs\x12\x1f\n" +
 	"\veach_member\x18\a \x01(\bR\n" +
-	"eachMember\x128\n" +
+	"eachMember\x120\n" +
+	"\x06former\x18\b \x03(\v2\x18.orrery.v1.FormerTriggerR\x06former\x12\x1d\n" +
+	"\n" +
+	"gives_back\x18\t \x01(\bR\tgivesBack\x128\n" +
 	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x1aK\n" +
 	"\vParamsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
 	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a:\n" +
 	"\fSecretsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"7\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"y\n" +
+	"\rFormerTrigger\x12/\n" +
+	"\atrigger\x18\x01 \x01(\v2\x15.orrery.v1.JobTriggerR\atrigger\x12\x19\n" +
+	"\bsince_ns\x18\x02 \x01(\x03R\asinceNs\x12\x1c\n" +
+	"\tsuccessor\x18\x03 \x01(\rR\tsuccessor\"7\n" +
 	"\tNotLeader\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\"9\n" +
@@ -17597,7 +19291,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x17\n" +
-	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\"\xc4\b\n" +
+	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\"\xf6\b\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -17627,7 +19321,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04date\x18\x15 \x01(\x05R\x04date\x12)\n" +
 	"\x06params\x18\x1b \x01(\v2\x11.orrery.v1.ValuesR\x06params\x128\n" +
 	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x12\x16\n" +
-	"\x06legacy\x18_ \x01(\bR\x06legacy\x1aA\n" +
+	"\x06legacy\x18_ \x01(\bR\x06legacy\x120\n" +
+	"\thand_over\x18Z \x01(\v2\x13.orrery.v1.HandOverR\bhandOver\x1aA\n" +
 	"\x13ExecutorConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
@@ -17681,7 +19376,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x9b\x15\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xf4\x16\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -17739,11 +19434,15 @@ const file_orrery_proto_rawDesc = "" +
 	"writeToken\x12?\n" +
 	"\vlist_tokens\x184 \x01(\v2\x1c.orrery.v1.ListTokensRequestH\x00R\n" +
 	"listTokens\x128\n" +
-	"\bidentify\x185 \x01(\v2\x1a.orrery.v1.IdentifyRequestH\x00R\bidentify\x12,\n" +
+	"\bidentify\x185 \x01(\v2\x1a.orrery.v1.IdentifyRequestH\x00R\bidentify\x120\n" +
+	"\x05trial\x18\x82\x01 \x01(\v2\x17.orrery.v1.TrialRequestH\x00R\x05trial\x12,\n" +
+	"\x06detach\x18\x83\x01 \x01(\v2\x11.orrery.v1.DetachH\x00R\x06detach\x12,\n" +
 	"\x04ping\x18< \x01(\v2\x16.orrery.v1.PingRequestH\x00R\x04ping\x128\n" +
 	"\vrerun_early\x18P \x01(\v2\x15.orrery.v1.JobRequestH\x00R\n" +
 	"rerunEarly\x12.\n" +
-	"\arelease\x18Q \x01(\v2\x12.orrery.v1.ReleaseH\x00R\areleaseB\x06\n" +
+	"\arelease\x18Q \x01(\v2\x12.orrery.v1.ReleaseH\x00R\arelease\x12;\n" +
+	"\tattention\x18R \x01(\v2\x1b.orrery.v1.AttentionRequestH\x00R\tattention\x12:\n" +
+	"\vacknowledge\x18S \x01(\v2\x16.orrery.v1.AcknowledgeH\x00R\vacknowledgeB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -17754,7 +19453,38 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\"\x85\x01\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xbe\x02\n" +
+	"\fTrialRequest\x12E\n" +
+	"\n" +
+	"jobs_added\x18n \x03(\v2&.orrery.v1.TrialRequest.JobsAddedEntryR\tjobsAdded\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12&\n" +
+	"\x05named\x18\x02 \x03(\v2\x10.orrery.v1.NamedR\x05named\x12(\n" +
+	"\x04jobs\x18\x03 \x01(\v2\x14.orrery.v1.WriteJobsR\x04jobs\x12\x18\n" +
+	"\apartial\x18\x04 \x01(\bR\apartial\x12\x1d\n" +
+	"\n" +
+	"for_writer\x18\x05 \x01(\bR\tforWriter\x1a<\n" +
+	"\x0eJobsAddedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"[\n" +
+	"\tObjection\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04code\x18\x03 \x01(\tR\x04code\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\"0\n" +
+	"\x06Detach\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xda\x01\n" +
+	"\bPipeline\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06issuer\x18\x02 \x01(\tR\x06issuer\x12\x1a\n" +
+	"\baudience\x18\x03 \x01(\tR\baudience\x127\n" +
+	"\x06claims\x18\x04 \x03(\v2\x1f.orrery.v1.Pipeline.ClaimsEntryR\x06claims\x12\x12\n" +
+	"\x04role\x18\x05 \x01(\rR\x04role\x1a9\n" +
+	"\vClaimsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x01\n" +
 	"\x10WriteJobsRequest\x12,\n" +
 	"\x04puts\x18\x01 \x03(\v2\x18.orrery.v1.PutJobRequestR\x04puts\x12/\n" +
 	"\adeletes\x18\x02 \x03(\v2\x15.orrery.v1.JobRequestR\adeletes\x12\x12\n" +
@@ -17821,17 +19551,18 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x02 \x01(\bR\n" +
 	"consistent\x12\x16\n" +
-	"\x06former\x18\x03 \x01(\bR\x06former\"I\n" +
+	"\x06former\x18\x03 \x01(\bR\x06former\"i\n" +
 	"\rStatusRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x18\n" +
-	"\adropped\x18Z \x01(\bR\adropped\"B\n" +
+	"\adropped\x18Z \x01(\bR\adropped\x12\x1e\n" +
+	"\vfills_at_ns\x18n \x01(\x03R\tfillsAtNs\"B\n" +
 	"\fStatsRequest\x12\x12\n" +
 	"\x04days\x18\x01 \x01(\rR\x04days\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x02 \x01(\bR\n" +
-	"consistent\"\x81\x05\n" +
+	"consistent\"\xc1\x05\n" +
 	"\x0fListJobsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -17854,7 +19585,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06masked\x18\x0e \x01(\bR\x06masked\x12\x14\n" +
 	"\x05owner\x18\x0f \x01(\tR\x05owner\x12\x1a\n" +
 	"\bexecutor\x18\x10 \x01(\tR\bexecutor\x12\x18\n" +
-	"\arunning\x18\x11 \x01(\bR\arunning\x1a;\n" +
+	"\arunning\x18\x11 \x01(\bR\arunning\x12 \n" +
+	"\vdescription\x18_ \x01(\tR\vdescription\x12\x1c\n" +
+	"\tattention\x18\x13 \x03(\tR\tattention\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
@@ -17877,7 +19610,7 @@ const file_orrery_proto_rawDesc = "" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\x04R\x05limit\"\xab\x03\n" +
+	"\x05limit\x18\x03 \x01(\x04R\x05limit\"\xc3\x03\n" +
 	"\x15ListExecutionsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -17898,7 +19631,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\boutcomes\x18\x0e \x03(\rR\boutcomes\x12\x16\n" +
 	"\x06causes\x18\x0f \x03(\rR\x06causes\x12\x16\n" +
 	"\x06member\x18\x10 \x01(\tR\x06member\x12\x18\n" +
-	"\areasons\x18\x11 \x03(\tR\areasons\"b\n" +
+	"\areasons\x18\x11 \x03(\tR\areasons\x12\x16\n" +
+	"\x06values\x18\x12 \x01(\bR\x06values\"b\n" +
 	"\x12ListSecretsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -17912,7 +19646,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06former\x18\x04 \x01(\bR\x06former\x12\x14\n" +
-	"\x05after\x18\x05 \x01(\tR\x05after\"\x8f\x02\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\"\xd1\x02\n" +
 	"\vBookRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x10\n" +
@@ -17924,7 +19658,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\tunchecked\x18\b \x01(\bR\tunchecked\x12\x1d\n" +
 	"\n" +
 	"needs_room\x18\t \x01(\bR\tneedsRoom\x12\x1b\n" +
-	"\tother_key\x18P \x01(\tR\botherKey\"\xf4\x01\n" +
+	"\tother_key\x18P \x01(\tR\botherKey\x12\x1b\n" +
+	"\tonly_asks\x18Q \x01(\bR\bonlyAsks\x12#\n" +
+	"\x04body\x18Z \x01(\v2\x0f.orrery.v1.BodyR\x04body\"\xf4\x01\n" +
 	"\vPingRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tuuid_hash\x18\x02 \x01(\tR\buuidHash\x12\x16\n" +
@@ -17935,17 +19671,20 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06output\x18\a \x01(\fR\x06output\x12\x1c\n" +
 	"\ttruncated\x18\b \x01(\bR\ttruncated\x12\x12\n" +
 	"\x04from\x18\t \x01(\tR\x04fromB\b\n" +
-	"\x06signal\"\xbb\x01\n" +
+	"\x06signal\"\xff\x01\n" +
 	"\x13ListBookingsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x12\n" +
-	"\x04done\x18\x04 \x01(\bR\x04done\x12\x19\n" +
+	"\x04done\x18\x04 \x01(\bR\x04done\x12\x16\n" +
+	"\x06failed\x18Z \x01(\bR\x06failed\x12\x12\n" +
+	"\x04body\x18[ \x01(\bR\x04body\x12\x19\n" +
 	"\bafter_ns\x18\x05 \x01(\x03R\aafterNs\x12\x1b\n" +
 	"\tafter_key\x18\x06 \x01(\tR\bafterKey\x12\x14\n" +
-	"\x05limit\x18\a \x01(\x04R\x05limit\"h\n" +
+	"\x05limit\x18\a \x01(\x04R\x05limit\x12\x16\n" +
+	"\x06search\x18\\ \x01(\tR\x06search\"h\n" +
 	"\x12ResourceUseRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -17967,7 +19706,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xf3\b\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xa8\n" +
+	"\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -17999,8 +19739,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x1f \x03(\v2\x10.orrery.v1.ValueR\x06values\x12.\n" +
 	"\x06tokens\x18# \x03(\v2\x16.orrery.v1.TokenRecordR\x06tokens\x12(\n" +
 	"\x06grants\x18$ \x03(\v2\x10.orrery.v1.GrantR\x06grants\x12\x16\n" +
-	"\x06scoped\x18% \x01(\bR\x06scoped\x121\n" +
-	"\adropped\x18Z \x03(\v2\x17.orrery.v1.DroppedWriteR\adropped\"\x9e\x01\n" +
+	"\x06scoped\x18% \x01(\bR\x06scoped\x125\n" +
+	"\n" +
+	"objections\x18\x82\x01 \x03(\v2\x14.orrery.v1.ObjectionR\n" +
+	"objections\x121\n" +
+	"\adropped\x18Z \x03(\v2\x17.orrery.v1.DroppedWriteR\adropped\x12.\n" +
+	"\bconcerns\x18[ \x03(\v2\x12.orrery.v1.ConcernR\bconcerns\x12'\n" +
+	"\x06quotas\x18n \x03(\v2\x0f.orrery.v1.FillR\x06quotas\x12#\n" +
+	"\x04full\x18o \x03(\v2\x0f.orrery.v1.FillR\x04full\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
@@ -18042,7 +19788,7 @@ const file_orrery_proto_rawDesc = "" +
 	"both_sides\x18< \x03(\tR\tbothSides\"4\n" +
 	"\bReadyJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"\xce\x01\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"\xeb\x01\n" +
 	"\n" +
 	"SecretView\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -18052,7 +19798,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04jobs\x18\x05 \x03(\tR\x04jobs\x12\x12\n" +
 	"\x04uses\x18\x06 \x01(\x04R\x04uses\x12\x16\n" +
 	"\x06sealed\x18\a \x01(\fR\x06sealed\x12\x14\n" +
-	"\x05scope\x18\b \x01(\tR\x05scope\"\xa1\x02\n" +
+	"\x05scope\x18\b \x01(\tR\x05scope\x12\x1b\n" +
+	"\bnotifies\x18\x8c\x01 \x03(\tR\bnotifies\"\xa1\x02\n" +
 	"\vResourceUse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\bR\acluster\x12\x1a\n" +
@@ -18062,7 +19809,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\aholding\x18\x06 \x01(\x04R\aholding\x121\n" +
 	"\awaiters\x18\a \x03(\v2\x17.orrery.v1.ResourceUserR\awaiters\x12\x18\n" +
 	"\awaiting\x18\b \x01(\x04R\awaiting\x12\x1a\n" +
-	"\bposition\x18\t \x01(\x04R\bposition\"p\n" +
+	"\bposition\x18\t \x01(\x04R\bposition\"\x8e\x01\n" +
+	"\x04Fill\x12\x0e\n" +
+	"\x02of\x18\x01 \x01(\tR\x02of\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x12\n" +
+	"\x04used\x18\x03 \x01(\x03R\x04used\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\x03R\x05limit\x12\x18\n" +
+	"\awaiting\x18\x05 \x01(\x04R\awaiting\x12\x1c\n" +
+	"\texhausted\x18\x06 \x01(\bR\texhausted\"p\n" +
 	"\fResourceUser\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x16\n" +
@@ -18097,7 +19851,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 203)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 222)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Param)(nil),                 // 1: orrery.v1.Param
@@ -18118,474 +19872,528 @@ var file_orrery_proto_goTypes = []any{
 	(*Decision)(nil),              // 16: orrery.v1.Decision
 	(*FireTime)(nil),              // 17: orrery.v1.FireTime
 	(*Result)(nil),                // 18: orrery.v1.Result
-	(*AttemptRef)(nil),            // 19: orrery.v1.AttemptRef
-	(*Entry)(nil),                 // 20: orrery.v1.Entry
-	(*Ticket)(nil),                // 21: orrery.v1.Ticket
-	(*Command)(nil),               // 22: orrery.v1.Command
-	(*Author)(nil),                // 23: orrery.v1.Author
-	(*JobBase)(nil),               // 24: orrery.v1.JobBase
-	(*PutJob)(nil),                // 25: orrery.v1.PutJob
-	(*WriteNamed)(nil),            // 26: orrery.v1.WriteNamed
-	(*WriteJobs)(nil),             // 27: orrery.v1.WriteJobs
-	(*Tally)(nil),                 // 28: orrery.v1.Tally
-	(*DeleteJob)(nil),             // 29: orrery.v1.DeleteJob
-	(*SetEnabled)(nil),            // 30: orrery.v1.SetEnabled
-	(*Fire)(nil),                  // 31: orrery.v1.Fire
-	(*FireItem)(nil),              // 32: orrery.v1.FireItem
-	(*Place)(nil),                 // 33: orrery.v1.Place
-	(*Trigger)(nil),               // 34: orrery.v1.Trigger
-	(*Boot)(nil),                  // 35: orrery.v1.Boot
-	(*Manual)(nil),                // 36: orrery.v1.Manual
-	(*Backfill)(nil),              // 37: orrery.v1.Backfill
-	(*StartBackfill)(nil),         // 38: orrery.v1.StartBackfill
-	(*CancelBackfill)(nil),        // 39: orrery.v1.CancelBackfill
-	(*Repair)(nil),                // 40: orrery.v1.Repair
-	(*CheckFinish)(nil),           // 41: orrery.v1.CheckFinish
-	(*Book)(nil),                  // 42: orrery.v1.Book
-	(*Ping)(nil),                  // 43: orrery.v1.Ping
-	(*CancelBooking)(nil),         // 44: orrery.v1.CancelBooking
-	(*OutboxKey)(nil),             // 45: orrery.v1.OutboxKey
-	(*Assign)(nil),                // 46: orrery.v1.Assign
-	(*AssignItem)(nil),            // 47: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),        // 48: orrery.v1.SlotAssignment
-	(*Finish)(nil),                // 49: orrery.v1.Finish
-	(*FinishItem)(nil),            // 50: orrery.v1.FinishItem
-	(*Lost)(nil),                  // 51: orrery.v1.Lost
-	(*LostItem)(nil),              // 52: orrery.v1.LostItem
-	(*MarkOrphan)(nil),            // 53: orrery.v1.MarkOrphan
-	(*RerunEarly)(nil),            // 54: orrery.v1.RerunEarly
-	(*Holds)(nil),                 // 55: orrery.v1.Holds
-	(*Hold)(nil),                  // 56: orrery.v1.Hold
-	(*Release)(nil),               // 57: orrery.v1.Release
-	(*Cancel)(nil),                // 58: orrery.v1.Cancel
-	(*Forget)(nil),                // 59: orrery.v1.Forget
-	(*ExpiredJob)(nil),            // 60: orrery.v1.ExpiredJob
-	(*Slow)(nil),                  // 61: orrery.v1.Slow
-	(*SetClusterConfig)(nil),      // 62: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),             // 63: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),          // 64: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),          // 65: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),          // 66: orrery.v1.ClearHistory
-	(*PutSecret)(nil),             // 67: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),          // 68: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),            // 69: orrery.v1.WriteToken
-	(*Note)(nil),                  // 70: orrery.v1.Note
-	(*MoveDue)(nil),               // 71: orrery.v1.MoveDue
-	(*MovedDue)(nil),              // 72: orrery.v1.MovedDue
-	(*SetClock)(nil),              // 73: orrery.v1.SetClock
-	(*Drained)(nil),               // 74: orrery.v1.Drained
-	(*Answer)(nil),                // 75: orrery.v1.Answer
-	(*StateMeta)(nil),             // 76: orrery.v1.StateMeta
-	(*JobRecord)(nil),             // 77: orrery.v1.JobRecord
-	(*JobState)(nil),              // 78: orrery.v1.JobState
-	(*FiredSpan)(nil),             // 79: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),           // 80: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 81: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 82: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 83: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 84: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 85: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 86: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 87: orrery.v1.Watch
-	(*Parent)(nil),                // 88: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 89: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 90: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 91: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 92: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 93: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 94: orrery.v1.Notification
-	(*DayCount)(nil),              // 95: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 96: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),           // 97: orrery.v1.TokenRecord
-	(*Booking)(nil),               // 98: orrery.v1.Booking
-	(*NamedRecord)(nil),           // 99: orrery.v1.NamedRecord
-	(*Catalog)(nil),               // 100: orrery.v1.Catalog
-	(*AuditRecord)(nil),           // 101: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 102: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 103: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 104: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 105: orrery.v1.Event
-	(*Envelope)(nil),              // 106: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 107: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 108: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 109: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),               // 110: orrery.v1.Watches
-	(*AskHash)(nil),               // 111: orrery.v1.AskHash
-	(*HashKnown)(nil),             // 112: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),        // 113: orrery.v1.WatchedTrigger
-	(*NotLeader)(nil),             // 114: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 115: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 116: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),         // 117: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),         // 118: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),            // 119: orrery.v1.RunAttempt
-	(*Confinement)(nil),           // 120: orrery.v1.Confinement
-	(*AttemptStarted)(nil),        // 121: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 122: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 123: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 124: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 125: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 126: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 127: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 128: orrery.v1.ClientReply
-	(*Request)(nil),               // 129: orrery.v1.Request
-	(*ListTokensRequest)(nil),     // 130: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),       // 131: orrery.v1.IdentifyRequest
-	(*WriteJobsRequest)(nil),      // 132: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 133: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 134: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 135: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 136: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 137: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 138: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 139: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 140: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 141: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 142: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 143: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 144: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 145: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 146: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 147: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 148: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 149: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 150: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 151: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 152: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 153: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 154: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),           // 155: orrery.v1.BookRequest
-	(*PingRequest)(nil),           // 156: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),   // 157: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),    // 158: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),      // 159: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 160: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 161: orrery.v1.Response
-	(*JobRuns)(nil),               // 162: orrery.v1.JobRuns
-	(*Streak)(nil),                // 163: orrery.v1.Streak
-	(*Run)(nil),                   // 164: orrery.v1.Run
-	(*Count)(nil),                 // 165: orrery.v1.Count
-	(*ReadyJob)(nil),              // 166: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 167: orrery.v1.SecretView
-	(*ResourceUse)(nil),           // 168: orrery.v1.ResourceUse
-	(*ResourceUser)(nil),          // 169: orrery.v1.ResourceUser
-	(*NamedView)(nil),             // 170: orrery.v1.NamedView
-	(*JobView)(nil),               // 171: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 172: orrery.v1.NotedAttempt
-	nil,                           // 173: orrery.v1.Job.TagsEntry
-	nil,                           // 174: orrery.v1.Job.MetadataEntry
-	nil,                           // 175: orrery.v1.Job.LabelsEntry
-	nil,                           // 176: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 177: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 178: orrery.v1.Job.ParamsEntry
-	nil,                           // 179: orrery.v1.Job.UsesEntry
-	nil,                           // 180: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 181: orrery.v1.Values.PlainEntry
-	nil,                           // 182: orrery.v1.Values.SealedEntry
-	nil,                           // 183: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 184: orrery.v1.Processor.ConfigEntry
-	nil,                           // 185: orrery.v1.Scope.MembersEntry
-	nil,                           // 186: orrery.v1.Pause.MembersEntry
-	nil,                           // 187: orrery.v1.Result.ResultsEntry
-	nil,                           // 188: orrery.v1.Repair.ResultsEntry
-	nil,                           // 189: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 190: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 191: orrery.v1.Parent.ResultsEntry
-	nil,                           // 192: orrery.v1.Notification.SecretsEntry
-	nil,                           // 193: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                           // 194: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                           // 195: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                           // 196: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                           // 197: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 198: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 199: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 200: orrery.v1.Confinement.MembersEntry
-	nil,                           // 201: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 202: orrery.v1.ListJobsRequest.LabelsEntry
+	(*HandOver)(nil),              // 19: orrery.v1.HandOver
+	(*Handed)(nil),                // 20: orrery.v1.Handed
+	(*AttemptRef)(nil),            // 21: orrery.v1.AttemptRef
+	(*Entry)(nil),                 // 22: orrery.v1.Entry
+	(*Ticket)(nil),                // 23: orrery.v1.Ticket
+	(*Command)(nil),               // 24: orrery.v1.Command
+	(*Author)(nil),                // 25: orrery.v1.Author
+	(*JobBase)(nil),               // 26: orrery.v1.JobBase
+	(*PutJob)(nil),                // 27: orrery.v1.PutJob
+	(*WriteNamed)(nil),            // 28: orrery.v1.WriteNamed
+	(*WriteJobs)(nil),             // 29: orrery.v1.WriteJobs
+	(*Tally)(nil),                 // 30: orrery.v1.Tally
+	(*DeleteJob)(nil),             // 31: orrery.v1.DeleteJob
+	(*SetEnabled)(nil),            // 32: orrery.v1.SetEnabled
+	(*Fire)(nil),                  // 33: orrery.v1.Fire
+	(*FireItem)(nil),              // 34: orrery.v1.FireItem
+	(*Place)(nil),                 // 35: orrery.v1.Place
+	(*Trigger)(nil),               // 36: orrery.v1.Trigger
+	(*Boot)(nil),                  // 37: orrery.v1.Boot
+	(*Manual)(nil),                // 38: orrery.v1.Manual
+	(*Backfill)(nil),              // 39: orrery.v1.Backfill
+	(*StartBackfill)(nil),         // 40: orrery.v1.StartBackfill
+	(*CancelBackfill)(nil),        // 41: orrery.v1.CancelBackfill
+	(*Repair)(nil),                // 42: orrery.v1.Repair
+	(*CheckFinish)(nil),           // 43: orrery.v1.CheckFinish
+	(*Book)(nil),                  // 44: orrery.v1.Book
+	(*Ping)(nil),                  // 45: orrery.v1.Ping
+	(*CancelBooking)(nil),         // 46: orrery.v1.CancelBooking
+	(*OutboxKey)(nil),             // 47: orrery.v1.OutboxKey
+	(*Assign)(nil),                // 48: orrery.v1.Assign
+	(*AssignItem)(nil),            // 49: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),        // 50: orrery.v1.SlotAssignment
+	(*Finish)(nil),                // 51: orrery.v1.Finish
+	(*FinishItem)(nil),            // 52: orrery.v1.FinishItem
+	(*Lost)(nil),                  // 53: orrery.v1.Lost
+	(*LostItem)(nil),              // 54: orrery.v1.LostItem
+	(*MarkOrphan)(nil),            // 55: orrery.v1.MarkOrphan
+	(*RerunEarly)(nil),            // 56: orrery.v1.RerunEarly
+	(*Acknowledge)(nil),           // 57: orrery.v1.Acknowledge
+	(*Acknowledgement)(nil),       // 58: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),      // 59: orrery.v1.AttentionRequest
+	(*Concern)(nil),               // 60: orrery.v1.Concern
+	(*Holds)(nil),                 // 61: orrery.v1.Holds
+	(*Hold)(nil),                  // 62: orrery.v1.Hold
+	(*Release)(nil),               // 63: orrery.v1.Release
+	(*Cancel)(nil),                // 64: orrery.v1.Cancel
+	(*Forget)(nil),                // 65: orrery.v1.Forget
+	(*ExpiredJob)(nil),            // 66: orrery.v1.ExpiredJob
+	(*Slow)(nil),                  // 67: orrery.v1.Slow
+	(*SetClusterConfig)(nil),      // 68: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),             // 69: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),          // 70: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),          // 71: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),          // 72: orrery.v1.ClearHistory
+	(*PutSecret)(nil),             // 73: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),          // 74: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),            // 75: orrery.v1.WriteToken
+	(*Note)(nil),                  // 76: orrery.v1.Note
+	(*MoveDue)(nil),               // 77: orrery.v1.MoveDue
+	(*MovedDue)(nil),              // 78: orrery.v1.MovedDue
+	(*SetClock)(nil),              // 79: orrery.v1.SetClock
+	(*Drained)(nil),               // 80: orrery.v1.Drained
+	(*Answer)(nil),                // 81: orrery.v1.Answer
+	(*StateMeta)(nil),             // 82: orrery.v1.StateMeta
+	(*JobRecord)(nil),             // 83: orrery.v1.JobRecord
+	(*JobState)(nil),              // 84: orrery.v1.JobState
+	(*FiredSpan)(nil),             // 85: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),           // 86: orrery.v1.FinishCheck
+	(*Forecast)(nil),              // 87: orrery.v1.Forecast
+	(*ForecastStep)(nil),          // 88: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),        // 89: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),           // 90: orrery.v1.BackfillJob
+	(*Spans)(nil),                 // 91: orrery.v1.Spans
+	(*ExecutionRecord)(nil),       // 92: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                 // 93: orrery.v1.Watch
+	(*Parent)(nil),                // 94: orrery.v1.Parent
+	(*SlotRecord)(nil),            // 95: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),         // 96: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),             // 97: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),            // 98: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),         // 99: orrery.v1.RequestRecord
+	(*Notification)(nil),          // 100: orrery.v1.Notification
+	(*DayCount)(nil),              // 101: orrery.v1.DayCount
+	(*SecretRecord)(nil),          // 102: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),           // 103: orrery.v1.TokenRecord
+	(*Booking)(nil),               // 104: orrery.v1.Booking
+	(*Body)(nil),                  // 105: orrery.v1.Body
+	(*NamedRecord)(nil),           // 106: orrery.v1.NamedRecord
+	(*Catalog)(nil),               // 107: orrery.v1.Catalog
+	(*AuditRecord)(nil),           // 108: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),        // 109: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),         // 110: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),       // 111: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                 // 112: orrery.v1.Event
+	(*Envelope)(nil),              // 113: orrery.v1.Envelope
+	(*Heartbeat)(nil),             // 114: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),           // 115: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),      // 116: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),               // 117: orrery.v1.Watches
+	(*AskHash)(nil),               // 118: orrery.v1.AskHash
+	(*HashKnown)(nil),             // 119: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),        // 120: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),         // 121: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),             // 122: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 123: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 124: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),         // 125: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),         // 126: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),            // 127: orrery.v1.RunAttempt
+	(*Confinement)(nil),           // 128: orrery.v1.Confinement
+	(*AttemptStarted)(nil),        // 129: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 130: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 131: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 132: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 133: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 134: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 135: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 136: orrery.v1.ClientReply
+	(*Request)(nil),               // 137: orrery.v1.Request
+	(*ListTokensRequest)(nil),     // 138: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),       // 139: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),          // 140: orrery.v1.TrialRequest
+	(*Objection)(nil),             // 141: orrery.v1.Objection
+	(*Detach)(nil),                // 142: orrery.v1.Detach
+	(*Pipeline)(nil),              // 143: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),      // 144: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 145: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 146: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 147: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 148: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 149: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 150: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 151: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 152: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 153: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 154: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 155: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 156: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 157: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 158: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 159: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 160: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 161: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 162: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 163: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 164: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 165: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 166: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),           // 167: orrery.v1.BookRequest
+	(*PingRequest)(nil),           // 168: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),   // 169: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),    // 170: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),      // 171: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 172: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 173: orrery.v1.Response
+	(*JobRuns)(nil),               // 174: orrery.v1.JobRuns
+	(*Streak)(nil),                // 175: orrery.v1.Streak
+	(*Run)(nil),                   // 176: orrery.v1.Run
+	(*Count)(nil),                 // 177: orrery.v1.Count
+	(*ReadyJob)(nil),              // 178: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 179: orrery.v1.SecretView
+	(*ResourceUse)(nil),           // 180: orrery.v1.ResourceUse
+	(*Fill)(nil),                  // 181: orrery.v1.Fill
+	(*ResourceUser)(nil),          // 182: orrery.v1.ResourceUser
+	(*NamedView)(nil),             // 183: orrery.v1.NamedView
+	(*JobView)(nil),               // 184: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 185: orrery.v1.NotedAttempt
+	nil,                           // 186: orrery.v1.Job.TagsEntry
+	nil,                           // 187: orrery.v1.Job.MetadataEntry
+	nil,                           // 188: orrery.v1.Job.LabelsEntry
+	nil,                           // 189: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 190: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 191: orrery.v1.Job.ParamsEntry
+	nil,                           // 192: orrery.v1.Job.UsesEntry
+	nil,                           // 193: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 194: orrery.v1.Values.PlainEntry
+	nil,                           // 195: orrery.v1.Values.SealedEntry
+	nil,                           // 196: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 197: orrery.v1.Processor.ConfigEntry
+	nil,                           // 198: orrery.v1.Scope.MembersEntry
+	nil,                           // 199: orrery.v1.Scope.QuotasEntry
+	nil,                           // 200: orrery.v1.Pause.MembersEntry
+	nil,                           // 201: orrery.v1.Result.ResultsEntry
+	nil,                           // 202: orrery.v1.Handed.SealedEntry
+	nil,                           // 203: orrery.v1.Repair.ResultsEntry
+	nil,                           // 204: orrery.v1.Repair.SealedEntry
+	nil,                           // 205: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 206: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 207: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                           // 208: orrery.v1.Parent.ResultsEntry
+	nil,                           // 209: orrery.v1.Notification.SecretsEntry
+	nil,                           // 210: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                           // 211: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                           // 212: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                           // 213: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                           // 214: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 215: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 216: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 217: orrery.v1.Confinement.MembersEntry
+	nil,                           // 218: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                           // 219: orrery.v1.Pipeline.ClaimsEntry
+	nil,                           // 220: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 221: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	173, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	174, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	175, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	186, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	187, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	188, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	176, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	177, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	189, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	190, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	178, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	191, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	179, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	180, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	181, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	182, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	192, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	193, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	194, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	195, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	183, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	184, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	196, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	197, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	185, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	198, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	5,   // 24: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	186, // 25: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
-	17,  // 26: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	187, // 27: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
-	21,  // 28: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
-	22,  // 29: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
-	23,  // 30: orrery.v1.Command.author:type_name -> orrery.v1.Author
-	25,  // 31: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
-	29,  // 32: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
-	30,  // 33: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
-	31,  // 34: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
-	34,  // 35: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	46,  // 36: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	49,  // 37: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	51,  // 38: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	58,  // 39: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	59,  // 40: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	62,  // 41: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	63,  // 42: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	64,  // 43: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	74,  // 44: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	66,  // 45: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	67,  // 46: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	68,  // 47: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	70,  // 48: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	71,  // 49: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	61,  // 50: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
-	27,  // 51: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	73,  // 52: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
-	26,  // 53: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
-	38,  // 54: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
-	39,  // 55: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	41,  // 56: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
-	42,  // 57: orrery.v1.Command.book:type_name -> orrery.v1.Book
-	44,  // 58: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
-	40,  // 59: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	69,  // 60: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
-	43,  // 61: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	53,  // 62: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
-	54,  // 63: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	55,  // 64: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	57,  // 65: orrery.v1.Command.release:type_name -> orrery.v1.Release
-	0,   // 66: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	24,  // 67: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	16,  // 68: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	28,  // 69: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	11,  // 70: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	25,  // 71: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	29,  // 72: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	24,  // 73: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	16,  // 74: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	24,  // 75: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	16,  // 76: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	32,  // 77: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	16,  // 78: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	33,  // 79: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	36,  // 80: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	45,  // 81: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	37,  // 82: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	35,  // 83: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	33,  // 84: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	24,  // 85: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	3,   // 86: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	3,   // 87: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	37,  // 88: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	140, // 89: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	188, // 90: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	81,  // 91: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	80,  // 92: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	155, // 93: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	24,  // 94: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	156, // 95: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	24,  // 96: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	16,  // 97: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	47,  // 98: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	48,  // 99: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	33,  // 100: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	50,  // 101: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	19,  // 102: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 103: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	52,  // 104: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	19,  // 105: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 106: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 107: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	38,  // 108: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	56,  // 109: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	60,  // 110: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	15,  // 111: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	65,  // 112: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 113: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	24,  // 114: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	97,  // 115: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	72,  // 116: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	15,  // 117: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 118: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	23,  // 119: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	85,  // 120: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	85,  // 121: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	80,  // 122: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	81,  // 123: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	79,  // 124: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	79,  // 125: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	82,  // 126: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	140, // 127: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	84,  // 128: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	39,  // 129: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	23,  // 130: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	88,  // 131: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	89,  // 132: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	87,  // 133: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 134: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 135: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	23,  // 136: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	189, // 137: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	190, // 138: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	191, // 139: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	90,  // 140: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	18,  // 141: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	45,  // 142: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	88,  // 143: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 144: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	88,  // 145: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 146: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	75,  // 147: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 148: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	86,  // 149: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	192, // 150: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	81,  // 151: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	23,  // 152: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	23,  // 153: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	3,   // 154: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	23,  // 155: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	11,  // 156: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	23,  // 157: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	99,  // 158: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	15,  // 159: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	23,  // 160: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	19,  // 161: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	108, // 162: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	193, // 163: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	194, // 164: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	19,  // 165: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	113, // 166: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 167: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	195, // 168: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	196, // 169: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	120, // 170: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	19,  // 171: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	197, // 172: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	198, // 173: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	88,  // 174: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	199, // 175: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 176: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	120, // 177: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	200, // 178: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	19,  // 179: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 180: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 181: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 182: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 183: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 184: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	129, // 185: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	161, // 186: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	23,  // 187: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	134, // 188: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	135, // 189: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	136, // 190: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	137, // 191: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	143, // 192: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	144, // 193: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	62,  // 194: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	145, // 195: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	148, // 196: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	152, // 197: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	160, // 198: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	139, // 199: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	146, // 200: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	138, // 201: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	147, // 202: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	67,  // 203: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	68,  // 204: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	153, // 205: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	70,  // 206: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	159, // 207: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	148, // 208: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	149, // 209: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	150, // 210: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	151, // 211: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	132, // 212: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	133, // 213: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	26,  // 214: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	154, // 215: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	137, // 216: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	140, // 217: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	39,  // 218: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	141, // 219: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	142, // 220: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	155, // 221: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	44,  // 222: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	157, // 223: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	158, // 224: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	40,  // 225: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	69,  // 226: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	130, // 227: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	131, // 228: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	156, // 229: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	135, // 230: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	57,  // 231: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	134, // 232: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	135, // 233: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 234: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	28,  // 235: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 236: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 237: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	201, // 238: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	202, // 239: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 240: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	75,  // 241: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	171, // 242: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	86,  // 243: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 244: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	95,  // 245: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	167, // 246: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	101, // 247: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	162, // 248: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	165, // 249: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	170, // 250: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	83,  // 251: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	81,  // 252: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	98,  // 253: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	168, // 254: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 255: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	97,  // 256: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 257: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	65,  // 258: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	164, // 259: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	163, // 260: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	166, // 261: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	23,  // 262: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	169, // 263: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	169, // 264: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	99,  // 265: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	99,  // 266: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	77,  // 267: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	78,  // 268: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	77,  // 269: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	119, // 270: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 271: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 272: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 273: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 274: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 275: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 276: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	277, // [277:277] is the sub-list for method output_type
-	277, // [277:277] is the sub-list for method input_type
-	277, // [277:277] is the sub-list for extension type_name
-	277, // [277:277] is the sub-list for extension extendee
-	0,   // [0:277] is the sub-list for field type_name
+	143, // 24: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	199, // 25: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	5,   // 26: orrery.v1.Pause.days:type_name -> orrery.v1.Days
+	200, // 27: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	17,  // 28: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
+	201, // 29: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	20,  // 30: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
+	202, // 31: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	23,  // 32: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
+	24,  // 33: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
+	25,  // 34: orrery.v1.Command.author:type_name -> orrery.v1.Author
+	27,  // 35: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
+	31,  // 36: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
+	32,  // 37: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
+	33,  // 38: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
+	36,  // 39: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
+	48,  // 40: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	51,  // 41: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	53,  // 42: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	64,  // 43: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	65,  // 44: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	68,  // 45: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	69,  // 46: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	70,  // 47: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	80,  // 48: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	72,  // 49: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	73,  // 50: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	74,  // 51: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	76,  // 52: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	77,  // 53: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	67,  // 54: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	29,  // 55: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
+	79,  // 56: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	28,  // 57: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
+	40,  // 58: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
+	41,  // 59: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	43,  // 60: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
+	44,  // 61: orrery.v1.Command.book:type_name -> orrery.v1.Book
+	46,  // 62: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
+	42,  // 63: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
+	75,  // 64: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	45,  // 65: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
+	142, // 66: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	55,  // 67: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
+	56,  // 68: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
+	61,  // 69: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	63,  // 70: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	57,  // 71: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
+	0,   // 72: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	26,  // 73: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	16,  // 74: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	30,  // 75: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	11,  // 76: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	27,  // 77: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	31,  // 78: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	26,  // 79: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	16,  // 80: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	26,  // 81: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	16,  // 82: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	34,  // 83: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	16,  // 84: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	35,  // 85: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	38,  // 86: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	47,  // 87: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	39,  // 88: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	37,  // 89: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	35,  // 90: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	26,  // 91: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	3,   // 92: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	3,   // 93: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	39,  // 94: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	152, // 95: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	203, // 96: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	3,   // 97: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	204, // 98: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	87,  // 99: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	86,  // 100: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	167, // 101: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	26,  // 102: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	168, // 103: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	26,  // 104: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	16,  // 105: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	49,  // 106: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	50,  // 107: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	35,  // 108: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	52,  // 109: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	21,  // 110: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 111: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	54,  // 112: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	21,  // 113: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 114: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	26,  // 115: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	40,  // 116: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	175, // 117: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	87,  // 118: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	58,  // 119: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	62,  // 120: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	66,  // 121: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	15,  // 122: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	71,  // 123: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 124: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	26,  // 125: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	103, // 126: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	78,  // 127: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	15,  // 128: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	0,   // 129: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	25,  // 130: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	121, // 131: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	91,  // 132: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	91,  // 133: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	86,  // 134: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	87,  // 135: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	85,  // 136: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	85,  // 137: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	58,  // 138: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	88,  // 139: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	152, // 140: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	90,  // 141: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	41,  // 142: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	25,  // 143: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	94,  // 144: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	95,  // 145: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	93,  // 146: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 147: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 148: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	25,  // 149: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	205, // 150: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	206, // 151: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	19,  // 152: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	207, // 153: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	4,   // 154: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	208, // 155: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	3,   // 156: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	96,  // 157: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	20,  // 158: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	18,  // 159: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	47,  // 160: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	94,  // 161: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 162: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	94,  // 163: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 164: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	81,  // 165: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 166: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	92,  // 167: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	209, // 168: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	87,  // 169: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	25,  // 170: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	25,  // 171: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	3,   // 172: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	25,  // 173: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	105, // 174: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	11,  // 175: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	25,  // 176: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	106, // 177: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	15,  // 178: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	25,  // 179: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	21,  // 180: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	115, // 181: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	210, // 182: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	211, // 183: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	21,  // 184: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	120, // 185: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 186: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	212, // 187: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	213, // 188: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	121, // 189: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	128, // 190: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	2,   // 191: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	21,  // 192: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	214, // 193: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	215, // 194: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	94,  // 195: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	216, // 196: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 197: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	128, // 198: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	19,  // 199: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	217, // 200: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	21,  // 201: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 202: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 203: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 204: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 205: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 206: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	137, // 207: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	173, // 208: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	25,  // 209: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	146, // 210: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	147, // 211: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	148, // 212: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	149, // 213: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	155, // 214: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	156, // 215: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	68,  // 216: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	157, // 217: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	160, // 218: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	164, // 219: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	172, // 220: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	151, // 221: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	158, // 222: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	150, // 223: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	159, // 224: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	73,  // 225: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	74,  // 226: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	165, // 227: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	76,  // 228: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	171, // 229: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	160, // 230: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	161, // 231: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	162, // 232: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	163, // 233: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	144, // 234: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	145, // 235: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	28,  // 236: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	166, // 237: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	149, // 238: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	152, // 239: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	41,  // 240: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	153, // 241: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	154, // 242: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	167, // 243: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	46,  // 244: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	169, // 245: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	170, // 246: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	42,  // 247: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	75,  // 248: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	138, // 249: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	139, // 250: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	140, // 251: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	142, // 252: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	168, // 253: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	147, // 254: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	63,  // 255: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	59,  // 256: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	57,  // 257: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	218, // 258: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	11,  // 259: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	29,  // 260: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	219, // 261: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	146, // 262: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	147, // 263: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 264: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	30,  // 265: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 266: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 267: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	220, // 268: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	221, // 269: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 270: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	105, // 271: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	81,  // 272: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	184, // 273: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	92,  // 274: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 275: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	101, // 276: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	179, // 277: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	108, // 278: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	174, // 279: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	177, // 280: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	183, // 281: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	89,  // 282: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	87,  // 283: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	104, // 284: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	180, // 285: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 286: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	103, // 287: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 288: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	141, // 289: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	71,  // 290: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	60,  // 291: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	181, // 292: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	181, // 293: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	176, // 294: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	175, // 295: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	178, // 296: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	25,  // 297: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	182, // 298: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	182, // 299: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	106, // 300: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	106, // 301: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	83,  // 302: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	84,  // 303: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	83,  // 304: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	127, // 305: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 306: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 307: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 308: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 309: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 310: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 311: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	312, // [312:312] is the sub-list for method output_type
+	312, // [312:312] is the sub-list for method input_type
+	312, // [312:312] is the sub-list for extension type_name
+	312, // [312:312] is the sub-list for extension extendee
+	0,   // [0:312] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -18594,7 +20402,7 @@ func file_orrery_proto_init() {
 		return
 	}
 	file_orrery_proto_msgTypes[1].OneofWrappers = []any{}
-	file_orrery_proto_msgTypes[22].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[24].OneofWrappers = []any{
 		(*Command_PutJob)(nil),
 		(*Command_DeleteJob)(nil),
 		(*Command_SetEnabled)(nil),
@@ -18626,24 +20434,27 @@ func file_orrery_proto_init() {
 		(*Command_Repair)(nil),
 		(*Command_WriteToken)(nil),
 		(*Command_Ping)(nil),
+		(*Command_Detach)(nil),
 		(*Command_MarkOrphan)(nil),
 		(*Command_RerunEarly)(nil),
 		(*Command_Holds)(nil),
 		(*Command_Release)(nil),
+		(*Command_Acknowledge)(nil),
 	}
-	file_orrery_proto_msgTypes[34].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[36].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
 		(*Trigger_Chain)(nil),
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[69].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[75].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
+		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[129].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[137].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -18685,11 +20496,15 @@ func file_orrery_proto_init() {
 		(*Request_WriteToken)(nil),
 		(*Request_ListTokens)(nil),
 		(*Request_Identify)(nil),
+		(*Request_Trial)(nil),
+		(*Request_Detach)(nil),
 		(*Request_Ping)(nil),
 		(*Request_RerunEarly)(nil),
 		(*Request_Release)(nil),
+		(*Request_Attention)(nil),
+		(*Request_Acknowledge)(nil),
 	}
-	file_orrery_proto_msgTypes[156].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[168].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
@@ -18700,7 +20515,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   203,
+			NumMessages:   222,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

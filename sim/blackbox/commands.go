@@ -43,6 +43,7 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 		if r.GetOtherKey() != "" && a.GetKey() == r.GetOtherKey() { // the same file; the promise booked checks that
 			break
 		}
+		j.checkSource(j.jobs[body.Book.GetBase().GetUid()], r)
 		j.ref.Book(j.jobs[body.Book.GetBase().GetUid()], reference.Booking{Key: r.GetKey(), At: j.time(r.GetAtNs()), Values: r.GetValues().GetPlain(), Member: r.GetMember()})
 	case *orrerypb.Command_CancelBooking:
 		j.ref.CancelBooking(j.jobs[a.GetUid()], body.CancelBooking.GetKey())
@@ -50,7 +51,7 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 		j.ref.ClearHistory(j.jobs[a.GetUid()])
 	case *orrerypb.Command_Ping:
 		r, delayed := body.Ping.GetRequest(), !j.steady && body.Ping.GetDecision().GetDueNs() <= c.GetAtNs()
-		j.ref.Ping(j.jobs[body.Ping.GetBase().GetUid()], reference.Ping{RunID: r.GetRunId(), Start: r.GetStart(), Log: r.GetLog(), Exit: int(r.GetExitCode())}, delayed)
+		j.ref.Ping(j.jobs[body.Ping.GetBase().GetUid()], reference.Ping{RunID: r.GetRunId(), Start: r.GetStart(), Log: r.GetLog(), Exit: int(int32(r.GetExitCode()))}, delayed)
 	case *orrerypb.Command_StartBackfill:
 		r := body.StartBackfill.GetRequest()
 		j.backfills[a.GetExecution()] = j.ref.Backfill(scenario.Backfill{
@@ -165,6 +166,24 @@ func (j *judge) fire(item *orrerypb.FireItem, e *effects) {
 				j.start(r, e)
 			}
 		}
+	}
+}
+
+// checkSource checks that a file or message of the history is one that its job takes. With wrong clocks, that is unknown.
+func (j *judge) checkSource(job *reference.Job, r *orrerypb.BookRequest) {
+	arrived := time.Duration(-1)
+	for _, f := range j.history.Files {
+		if f.Path == r.GetSource() && f.Begun <= j.now {
+			arrived = max(arrived, f.Complete)
+		}
+	}
+	for _, m := range j.history.Messages {
+		if m.Key == r.GetKey() {
+			arrived = m.Published
+		}
+	}
+	if arrived >= 0 && j.clock.exact && !job.Takes(r.GetSource(), arrived+epoch) {
+		j.breach("%s started %s, but had arrived before a trigger selected it", r.GetSource(), job.Name)
 	}
 }
 

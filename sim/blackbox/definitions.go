@@ -1,6 +1,7 @@
 package blackbox
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -48,7 +49,11 @@ func (l *ledger) jobOf(w *orrerypb.Job) scenario.Job {
 		j.NotifyOn = word(notify.GetOn(), scenario.NotifyAlways, scenario.NotifyAlways, scenario.NotifyFailure, scenario.NotifyNever)
 	}
 	for _, trigger := range w.GetTriggers() {
-		j.Watches = trigger.GetKind() // the reference only asks whether there is one
+		if topic := trigger.GetOptions()["topic"]; topic != "" {
+			j.Listens = topic
+		} else { // of other kinds, the reference only asks whether there is one
+			j.Watches = cmp.Or(trigger.GetOptions()["file"], trigger.GetKind())
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.GetParams())) {
 		j.Params = append(j.Params, scenario.Param{Name: name, Default: w.GetParams()[name].GetDefault(), From: w.GetParams()[name].GetFrom()})

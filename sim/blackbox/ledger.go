@@ -25,6 +25,9 @@ type ledger struct {
 // epoch is how much earlier the times of the reference begin than those of a history, so that no due time is 0.
 const epoch = time.Nanosecond
 
+// versionReservedUsers is the first version of the state whose new clusters reserve the users of scopes.
+const versionReservedUsers = 7
+
 func newLedger(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) *ledger {
 	c := reference.Cluster{Start: h.Start.Add(-epoch), End: h.End, Zone: s.Zone, LoadZone: zone, Settings: s.Cluster}
 	for _, m := range h.Members {
@@ -58,6 +61,8 @@ func (l *ledger) define(c *orrerypb.Command, a *orrerypb.Answer) (err error) {
 		}
 	case *orrerypb.Command_DeleteJob:
 		l.ref.Delete(l.jobs[a.GetUid()])
+	case *orrerypb.Command_RaiseVersion:
+		l.ref.Upgraded = l.ref.Upgraded || a.GetChanged() && body.RaiseVersion.GetVersion() < versionReservedUsers
 	case *orrerypb.Command_SetPaused:
 		if !body.SetPaused.GetWrites() {
 			l.ref.Pause(body.SetPaused.GetPaused())

@@ -77,9 +77,13 @@ func booked(t *checker) {
 // checkConfirmed checks that the key of a successful request is known, with the execution in the answer.
 func (t *checker) checkConfirmed(r *orrerypb.BookRequest, answer *orrerypb.Answer, at time.Duration) {
 	j := t.ledger().byUID[orrery.UID(answer.GetUid())]
+	run := t.ledger().byID[orrery.ExecutionID(answer.GetExecution())]
+	for run != nil && run.repairs != nil { // a booking follows its repairs
+		run = run.repairs
+	}
 	if t.checks++; j == nil || !slices.ContainsFunc(j.bookings, func(b *booking) bool {
 		known := b.request.GetKey() == r.GetKey() || b.request.GetKey() == r.GetOtherKey() && b.request.GetMember() == r.GetMember()
-		return known && b.at <= at && (answer.GetExecution() == 0 || b.runs != nil && uint64(b.runs[0].id) == answer.GetExecution())
+		return known && b.at <= at && (answer.GetExecution() == 0 || b.runs != nil && b.runs[0] == run)
 	}) {
 		t.violation(at, "the booking %q of %s was confirmed at %s with execution %d, but not made", r.GetKey(), r.GetName(), moment(at), answer.GetExecution())
 	}
@@ -165,41 +169,61 @@ func (w *timekeeping) tookWork(member string, p point) bool {
 	return !w.excused.touch(p.wrote, p.at) && w.pausedBetween(w.member(member).coveredBy, p.wrote-w.late, p.at) == nil
 }
 
-// checkSources checks that files and messages are booked, and messages before they are acknowledged. It leaves out jobs
-// that were edited.
+// checkSources checks that files and messages are booked, and messages before they are acknowledged. That is due for all that
+// each version of the job has selected since it arrived. It leaves out deleted jobs.
 func (w *timekeeping) checkSources(j *job, blocked spans) {
 	const scans = 15 * time.Second // to notice a file, and to see that it has settled
-	v := j.versions[0]
-	watched := len(j.versions) == 1 && !j.deleted.happened() && slices.ContainsFunc(w.Members, func(m Member) bool { return w.watches(m, v) })
+	if j.deleted.happened() {
+		return
+	}
 	ends := w.requiredUntil()
-	if !v.def.ExpiresAt.IsZero() {
-		ends = min(ends, w.wall(v.def.ExpiresAt.UnixNano())-w.skew)
+	for _, v := range j.versions {
+		if !v.def.ExpiresAt.IsZero() {
+			ends = min(ends, w.wall(v.def.ExpiresAt.UnixNano())-w.skew)
+		}
 	}
 	if j.over.happened() {
 		ends = min(ends, j.over.at)
 	}
-	for _, trigger := range v.def.Triggers {
+	watches := func(m Member) bool {
+		return !slices.ContainsFunc(j.versions, func(v *version) bool { return !w.watches(m, v) })
+	}
+	last := j.current()
+	for _, trigger := range last.def.Triggers {
 		for _, f := range w.Files {
-			matches, _ := path.Match(trigger.Options["file"], f.Path)
-			seen := slices.ContainsFunc(f.Members, func(m string) bool { return w.watches(w.member(m), v) })
-			if matches && watched && seen && f.Begun > v.at+w.skew && f.Complete >= 0 && !w.unknowable.touch(v.at, f.Complete) {
+			first := j.selectsSince(func(t orrery.Trigger) bool { matches, _ := path.Match(t.Options["file"], f.Path); return matches })
+			seen := slices.ContainsFunc(f.Members, func(m string) bool { return watches(w.member(m)) })
+			if trigger.Kind == orrery.TriggerFile && first != nil && seen && f.Begun > first.at+w.skew && f.Complete >= 0 && !w.unknowable.touch(first.at, f.Complete) {
 				settle, _ := time.ParseDuration(cmp.Or(trigger.Options["settle"], "10s"))
 				w.checkFileBooked(j, f, settle+scans, ends)
 			}
 		}
+		first := j.selectsSince(func(t orrery.Trigger) bool { return t.Options["topic"] == trigger.Options["topic"] })
+		watched, reachable := slices.ContainsFunc(w.Members, watches), trigger.Options["brokerAddress"] == Broker
 		for _, m := range w.Messages {
 			if m.Topic != trigger.Options["topic"] {
 				continue
 			}
 			w.checks++
-			b := j.keys[m.Key]
-			if acked, ok := m.Acked[j.name]; ok && watched && acked >= v.at && (b == nil || b.at > acked) {
+			b, offered := j.keys[m.Key], reachable && m.Published > first.at+w.skew && !w.unknowable.touch(first.at, first.at)
+			if acked, ok := m.Acked[j.name]; ok && watched && acked >= j.versions[0].at && (b == nil || b.at > acked) {
 				w.violation(acked, "the message %s was acknowledged for %s at %s, before it was booked", m.Key, j.name, moment(acked))
-			} else if by := blocked.calm(max(m.Published, v.at), time.Minute); b == nil && watched && by < ends && !j.bookedSince(by-time.Minute) {
+			} else if by := blocked.calm(max(m.Published, last.at), time.Minute); b == nil && watched && offered && by < ends && !j.bookedSince(by-time.Minute) {
 				w.violation(by, "the message %s had not started %s by %s, although that had room", m.Key, j.name, moment(by))
 			}
 		}
 	}
+}
+
+// selectsSince returns the version since which a job has always had a matching trigger, or nil if it has none now.
+func (j *job) selectsSince(matches func(orrery.Trigger) bool) (first *version) {
+	for _, v := range slices.Backward(j.versions) {
+		if !slices.ContainsFunc(v.def.Triggers, matches) {
+			break
+		}
+		first = v
+	}
+	return first
 }
 
 func (j *job) bookedSince(at time.Duration) bool {
@@ -235,17 +259,20 @@ func (t *checker) checkFiles(j *job) {
 	}
 }
 
+// Broker is the address of the only broker that exists.
+const Broker = "broker.test:9092"
+
 // slowScan is the longest that a scan of the simulator takes.
 const slowScan = 4 * time.Second
 
 // checkFileBooked checks that a complete file is booked within some time of a calm cluster, member and folder, unless it is
-// deleted before.
+// deleted before. It settles anew after an edit.
 func (w *timekeeping) checkFileBooked(j *job, f File, within, ends time.Duration) {
 	w.checks++
 	excused := join(append(w.faultPeriods(func(fault *Fault) bool {
 		return stopsMembers(fault) && slices.ContainsFunc(fault.Members, func(m string) bool { return slices.Contains(f.Members, m) })
 	}), w.excused...))
-	limit, until := excused.calm(f.Complete, within), cmp.Or(max(f.Deleted, 0), w.End)
+	limit, until := excused.calm(max(f.Complete, j.current().at), within), cmp.Or(max(f.Deleted, 0), w.End)
 	for _, at := range w.SourceFaults {
 		if f.Complete-slowScan <= at && at <= limit {
 			limit = max(limit, excused.calm(at+slowScan, within))

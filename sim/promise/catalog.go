@@ -44,6 +44,8 @@ type namedWrite struct {
 	*orrerypb.WriteNamed
 	version uint64
 	latest  int64 // of all stamps so far
+
+	reservesUsers bool // no earlier release has run the cluster
 }
 
 // revise adds a catalog with a change. Jobs with days continue with a copy of their version if calendars have changed.
@@ -68,6 +70,7 @@ func (r *reader) putNamed(e *orrerypb.Event) {
 			write = w
 		}
 	}
+	write.reservesUsers = !r.upgraded
 	r.revise(func(c *catalog) { c.put(write) })
 }
 
@@ -79,7 +82,9 @@ func (c *catalog) put(w namedWrite) {
 		return
 	}
 	if named.GetKind() == wire.KindScope {
-		c.scopes[named.GetName()] = wire.ToScope(named)
+		scope := wire.ToScope(named)
+		scope.ReservesUsers = w.reservesUsers
+		c.scopes[scope.Name] = scope
 		return
 	}
 	if named.GetKind() == wire.KindCalendar {

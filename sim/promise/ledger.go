@@ -369,6 +369,7 @@ func (r *reader) begin(h *History) {
 	r.at, r.term, r.stamp, r.seq = o.At, 0, h.stamp(o.At), 1
 	r.former, r.paused = orrery.ExecutionID(o.Meta.GetLastExecution()), o.Meta.GetPaused()
 	r.raised = uint64(o.Meta.GetVersion())
+	r.upgraded = o.Meta.GetSharesUsers() || r.raised > 1 && r.raised < version7
 	r.config = wire.ToConfig(o.Meta.GetConfig()).WithDefaults()
 	if r.paused {
 		r.pauses = append(r.pauses, pause{from: r.point})

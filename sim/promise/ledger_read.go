@@ -15,12 +15,13 @@ import (
 type reader struct {
 	*ledger
 	point
-	config orrery.ClusterConfig // current
-	paused bool
-	raised uint64 // version of Apply; 0: the first
-	open   int    // executions, so far
-	alive  int    // jobs, so far
-	latest int64  // of all stamps since the cluster's time was set
+	config   orrery.ClusterConfig // current
+	paused   bool
+	raised   uint64 // version of Apply; 0: the first
+	upgraded bool   // the state has had a version before 7
+	open     int    // executions, so far
+	alive    int    // jobs, so far
+	latest   int64  // of all stamps since the cluster's time was set
 
 	// Of the current commit.
 	puts      map[jobVersion]*orrerypb.Job
@@ -95,14 +96,14 @@ func (r *reader) commands(c *Commit) {
 			}
 		case *orrerypb.Command_WriteNamed:
 			if effective(c, i) && !body.WriteNamed.GetDelete() {
-				r.named = append(r.named, namedWrite{body.WriteNamed, c.Answers[i].GetVersion(), r.latest})
+				r.named = append(r.named, namedWrite{WriteNamed: body.WriteNamed, version: c.Answers[i].GetVersion(), latest: r.latest})
 			}
 		case *orrerypb.Command_Ping:
 			if code := body.Ping.GetRequest().GetExitCode(); code != 0 && effective(c, i) {
 				if r.exits == nil {
 					r.exits = map[uint64]int64{}
 				}
-				r.exits[c.Answers[i].GetExecution()] = int64(code)
+				r.exits[c.Answers[i].GetExecution()] = int64(int32(code))
 			}
 		case *orrerypb.Command_Finish:
 			r.finishes = append(r.finishes, body.Finish.GetItems()...)
@@ -254,7 +255,7 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventNotificationDropped:
 		r.execution(e).outboxFull = true
 	case store.EventVersionRaised:
-		r.raised = e.GetVersion()
+		r.raised, r.upgraded = e.GetVersion(), r.upgraded || e.GetVersion() < version7
 	case store.EventPaused:
 		r.paused = true
 		r.pauses = append(r.pauses, pause{from: r.point})

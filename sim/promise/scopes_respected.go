@@ -2,6 +2,7 @@ package promise
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,11 +10,11 @@ import (
 )
 
 // scopesRespected checks that no attempt is placed on a member that its scope forbids, and that no process runs there, or as
-// another user than the scope's. It has its own reading of a scope.
+// another user than the scope's. In a new cluster, no other job runs as a scope's user. It has its own reading of a scope.
 func scopesRespected(t *checker) {
 	l := t.ledger()
 	for _, x := range l.executions {
-		if x.version == nil || x.version.def.Scope() == "" || x.elsewhere() || !t.covers(x.job.name) {
+		if x.version == nil || len(l.catalogs[len(l.catalogs)-1].scopes) == 0 && x.version.def.Scope() == "" || x.elsewhere() || !t.covers(x.job.name) {
 			continue
 		}
 		for _, a := range slices.Concat(x.attempts, x.withdrawn) {
@@ -42,6 +43,9 @@ func (t *checker) processFault(v *version, p *Process) (why string) {
 		if user := c.userOf(v); fault == "" && user != "" && user != p.User {
 			fault = "ran it as " + cmp.Or(p.User, "the agent's user") + " instead of " + user
 		}
+		if owner := c.ownerOf(v, t.member(p.Member), p.User); fault == "" && owner != "" {
+			fault = "ran it as " + p.User + ", a user of the scope " + owner
+		}
 		if fault == "" {
 			return ""
 		}
@@ -62,6 +66,30 @@ func (c *catalog) forbids(v *version, m Member) string {
 	}
 	if user := c.userOf(v); user != "" && !slices.Contains(strings.Split(m.RunAs, ","), user) {
 		return "lacks the user " + user
+	}
+	users := strings.Split(m.RunAs, ",")
+	if su := v.def.ExecutorConfig["su"]; su != "" && slices.Contains(users, su) {
+		users = []string{su}
+	}
+	if !slices.ContainsFunc(users, func(user string) bool { return c.ownerOf(v, m, user) == "" }) {
+		return "has only users of scopes for it"
+	}
+	return ""
+}
+
+// ownerOf returns the scope that reserves a user of a member against a job, or "".
+func (c *catalog) ownerOf(v *version, m Member, user string) string {
+	if _, defined := c.scopes[v.def.Scope()]; defined {
+		return ""
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.scopes)) {
+		scope, isMember := c.scopes[name], true
+		for key, value := range scope.Members {
+			isMember = isMember && m.Tags[key] == value
+		}
+		if scope.ReservesUsers && isMember && slices.Contains(scope.RunAs, user) {
+			return name
+		}
 	}
 	return ""
 }

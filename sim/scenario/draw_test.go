@@ -124,6 +124,7 @@ func drawJob(t *rapid.T) Job {
 		FinishBy: rapid.SampledFrom([]string{"", "07:00"}).Draw(t, "finish by"),
 		Params:   []Param{{Name: "from"}, {Name: "n", Default: "1", From: "import.rows"}}[:count("params")%3], Results: drawEntries(t, 0),
 		Uses: drawPairs(t), PauseAfter: count("pause after"), Watches: drawText(t, "/in/*.csv"), Listens: drawText(t, "orders"),
+		Settles: drawOptional(t), Broker: drawText(t, "typo:9092"),
 	}
 	if yes("fails by chance") {
 		j.Fails = chance("fails")

@@ -65,10 +65,12 @@ type Job struct {
 	Params        []Param
 	Uses          []Pair // amounts of resources
 	PauseAfter    int
-	Watches       string // a pattern of files; not validated here
-	Listens       string // a topic
-	Elsewhere     bool   // steps report its runs; the behavior of the process does not apply
-	Su            string // the user that it chooses
+	Watches       string        // a pattern of files; not validated here
+	Listens       string        // a topic
+	Settles       time.Duration // of its files; 0: [Settle]
+	Broker        string        // of its topic; "": the one that exists
+	Elsewhere     bool          // steps report its runs; the behavior of the process does not apply
+	Su            string        // the user that it chooses
 
 	Line int
 }

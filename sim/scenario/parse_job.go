@@ -244,6 +244,8 @@ var jobOptions = []option[Job]{
 	number("pause-after", "a number of failures", func(j *Job) *int { return &j.PauseAfter }),
 	plain("watches", "a pattern (such as /in/*.csv)", func(j *Job) *string { return &j.Watches }),
 	plain("listens", "a topic", func(j *Job) *string { return &j.Listens }),
+	duration("settle", func(j *Job) *time.Duration { return &j.Settles }),
+	plain("broker", "an address (such as typo:9092)", func(j *Job) *string { return &j.Broker }),
 	bare("elsewhere", func(j *Job) *bool { return &j.Elsewhere }),
 	plain("su", "a user", func(j *Job) *string { return &j.Su }),
 	scalar("times", func(j *Job) *int { return &j.Times }, readTimes, strconv.Itoa),

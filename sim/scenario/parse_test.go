@@ -87,6 +87,8 @@ func TestParseJobOptions(t *testing.T) {
 		"uses db1=1 slots=4":            {Uses: []Pair{{"db1", "1"}, {"slots", "4"}}},
 		"pause-after 3":                 {PauseAfter: 3},
 		"watches /in/*.csv":             {Watches: "/in/*.csv"},
+		"settle 1m":                     {Settles: time.Minute},
+		"broker typo:9092":              {Broker: "typo:9092"},
 		"listens orders":                {Listens: "orders"},
 		"elsewhere":                     {Elsewhere: true},
 		"su admin":                      {Su: "admin"},

@@ -1,11 +1,13 @@
 package script
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -53,10 +55,10 @@ func paramsOf(params []scenario.Param) orrery.Params {
 
 func triggersOf(j scenario.Job) (all []orrery.Trigger) {
 	if j.Watches != "" {
-		all = append(all, orrery.Trigger{Kind: orrery.TriggerFile, Options: map[string]string{orrery.TriggerFile: j.Watches, "settle": scenario.Settle.String()}})
+		all = append(all, orrery.Trigger{Kind: orrery.TriggerFile, Options: map[string]string{orrery.TriggerFile: j.Watches, "settle": cmp.Or(j.Settles, scenario.Settle).String()}})
 	}
 	if j.Listens != "" {
-		all = append(all, orrery.Trigger{Kind: orrery.ExecutorKafka, Options: map[string]string{"brokerAddress": "broker.test:9092", "topic": j.Listens}})
+		all = append(all, orrery.Trigger{Kind: orrery.ExecutorKafka, Options: map[string]string{"brokerAddress": cmp.Or(j.Broker, promise.Broker), "topic": j.Listens}})
 	}
 	return all
 }

@@ -201,7 +201,7 @@ var topics = []topic{
 	},
 	{ // files and messages
 		percent: 35,
-		options: []template{{40, localJob, "{watches /in/*|listens topic}"}},
+		options: []template{{40, localJob, "{watches /in/*|watches /in/a* settle 20s|listens topic|listens topic broker typo:1}"}},
 		steps: []template{
 			{80, regexp.MustCompile(` watches `), "at <now>..<later> put file /in/{a|a-*} on <member> {|takes 8s} every 20s"},
 			{30, regexp.MustCompile(` watches `), "at <now> put file /in/b on m1; at <later> delete file /in/b on m1"},

@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
 )
@@ -76,9 +77,10 @@ func (m *member) apiOptions(tokens []auth.Token, out error) httpapi.Options {
 	}
 	proxies, _ := m.cfg.Proxies() // checked with the configuration
 	return httpapi.Options{
-		NoCluster: out, TrustedProxies: proxies, Withheld: task.Withheld(os.Environ(), m.cfg.JobEnv),
+		NoCluster: out, Network: m.opts.Network, TrustedProxies: proxies, Withheld: task.Withheld(os.Environ(), m.cfg.JobEnv),
 		Tokens: tokens, Scoped: m.file.get().Scoped, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
-		MaxBody: int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
+		Vouching: httpapi.Vouching{Identity: m.cfg.ProxyIdentity, Claims: login.Config{GroupsClaim: m.cfg.OIDCGroups, Domain: m.cfg.OIDCDomain}},
+		MaxBody:  int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
 		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.withAudit(m.logger("api")), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
 	}
 }

@@ -24,7 +24,7 @@ type backend struct{ *member }
 var _ httpapi.Backend = backend{}
 
 func (b backend) Self() gateway.Self {
-	return gateway.Self{Name: b.name, Version: b.opts.Version, Server: b.cfg.Server, Serf: b.gossip.Stats(), Tags: b.gossip.Self().Tags}
+	return gateway.Self{Name: b.name, Version: b.opts.Version, Server: b.cfg.Server, Serf: b.gossip.Stats(), Tags: b.gossip.Self().Tags, RunAs: b.cfg.RunAs}
 }
 
 func (b backend) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
@@ -85,7 +85,8 @@ func (b backend) Standing() gateway.Standing {
 	}
 	s.Bugs = b.observer.Bugs()
 	if s.Leader == b.name {
-		s.TooOld, s.Reports = b.versions.outdated(), b.observer.Reports()
+		s.TooOld, s.Reports, s.Unwatched = b.versions.outdated(), b.observer.Reports(), b.observer.Unwatched()
+		s.Undelivered = b.notifier.Undelivered
 	}
 	if soon := b.expiringCertificates(); len(soon) > 0 {
 		s.Certificate = soon[0].String()

@@ -56,8 +56,11 @@ func TestEarlyRunsRepeatOnlyOnRequest(t *testing.T) {
 	})
 	slices.SortFunc(status.Early, func(a, b api.EarlyJob) int { return strings.Compare(a.Job, b.Job) })
 	asked, left := status.Early[0], status.Early[1]
+	if problems := strings.Join(status.Problems, "\n"); strings.Count(problems, "job left ran early for ") != 1 {
+		t.Errorf("the problems do not name left once:\n%s", problems)
+	}
 	for path, want := range map[string]string{
-		"/v1/status": "job left ran early for ", "/v1/jobs?status=early": `"name":"left"`,
+		"/v1/jobs?status=early": `"name":"left"`,
 		"/v1/jobs/left/why?due=" + left.LastDue.UTC().Format(time.RFC3339): "run orrery job rerun-early left",
 		"/v1/jobs/left/why": "run orrery job rerun-early left",
 	} {

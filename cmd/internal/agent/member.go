@@ -340,7 +340,7 @@ func (m *member) committed(to string, msg any) {
 func (m *member) executorOptions(c config.Config) executor.Options {
 	return executor.Options{
 		Member: m.name, DisableShell: c.DisableShell, DisableSu: c.DisableSu, RunAs: c.RunAs, JobEnv: c.JobEnv, Docker: c.Docker,
-		OpenSecret: m.vault.Open, Plugins: m.pluginFolders(c), OneSupervisor: m.file.get().FirstRelease,
+		OpenSecret: m.vault.Open, ResultsKey: m.vault.ResultsKey(), Plugins: m.pluginFolders(c), OneSupervisor: m.file.get().FirstRelease,
 		Spool: spool.Limits{Total: c.SpoolMaxBytes, Age: c.SpoolMaxAge},
 	}
 }
@@ -367,7 +367,7 @@ func (m *member) executorConfig() executor.Config {
 
 func (m *member) openSources(context.Context) error {
 	m.sources = watch.New(watch.Config{
-		Network: m.opts.Network, Vault: m.vault, RunAs: m.cfg.RunAs,
+		Network: m.opts.Network, Vault: m.vault, RunAs: m.cfg.RunAs, Dir: filepath.Join(m.cfg.DataDir, "arrivals"),
 		Cluster: func() string { return m.file.get().Cluster },
 		Deliver: func(msg any) { m.host.Post(actors.WatcherName, msg) },
 	})

@@ -103,6 +103,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 	runs.Options.Docker = m.executorOptions(config.Config{Docker: "unix:///none"}).Docker
 	ports := m.ports()
 	ports.Executor.RunAs = runs.Options.RunAs
+	m.cfg.RunAs, m.cfg.ProxyIdentity, m.cfg.OIDCGroups, m.cfg.OIDCDomain = "nobody", "id-token", "groups", "example.com"
 	for part, c := range map[string]struct {
 		cfg any
 		not []string // fields that only tests and simulations set, or nothing
@@ -112,7 +113,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		"raft":      {m.raftConfig(), []string{"Watch", "SnapshotEvery"}},
 		"notify":    {m.notifyConfig(notify.Hooks{Link: "a"}), nil},
 		"executor":  {runs, []string{"Command", "HangTimeout", "Attempt"}},
-		"api":       {m.apiOptions([]auth.Token{{}}, errNoServer), []string{"MaxRestore"}},
+		"api":       {m.apiOptions([]auth.Token{{}}, errNoServer), []string{"MaxRestore", "Issuer", "ClientID", "ClientSecret", "Callback", "Scopes", "Roots"}}, // a proxy's claims need no provider
 		"its API":   {backend{m}.Self(), nil},
 		"telemetry": {telemetryOf(m.cfg), nil},
 		"actors":    {ports, []string{"Disk", "Records", "Status", "NoParams", "NoOffers", "Diverged", "Watcher", "Tags"}},

@@ -29,7 +29,7 @@ func (m *member) measure() {
 	metrics.Collect(m.measureState)
 	metrics.Collect(m.measureRaft)
 	metrics.Collect(m.replica.measure)
-	metrics.Collect(func(set observe.Set) { m.api.Measure(set) })
+	metrics.Collect(func(set observe.Set) { m.api.Measure(m.cfg.MetricsJobs, set) })
 }
 
 func (m *member) measureMembers(set observe.Set) {

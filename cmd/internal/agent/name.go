@@ -32,7 +32,7 @@ func (m *member) openName(context.Context) error {
 	switch {
 	case given != "" && was.Name != "" && given != was.Name:
 		return fmt.Errorf("node-name %q: %s has the data of member %q: expected that name, or none, or another data-dir. "+
-			"To rename a member, run orrery leave, start it under the new name, then run orrery member join",
+			"To rename a member, run orrery member leave, start it under the new name, then run orrery member join",
 			given, m.cfg.DataDir, was.Name)
 	case given != "":
 		m.name = given

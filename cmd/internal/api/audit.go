@@ -10,7 +10,8 @@ type AuditRow struct {
 	ID        uint64 `json:"id"`
 	At        Time   `json:"at"`
 	Who       string `json:"who" doc:"the person, or the name of the token; anonymous if none was required"`
-	Way       string `json:"way,omitempty" enum:"login,token,proxy,configuration,key,anonymous" doc:"how the caller was authenticated"`
+	Person    string `json:"person,omitempty" doc:"the provider's iss and sub, joined by #; unlike a name, it never changes"`
+	Way       string `json:"way,omitempty" enum:"login,token,pipeline,proxy,configuration,key,anonymous" doc:"how the caller was authenticated"`
 	Scope     string `json:"scope,omitempty" doc:"scope of what was changed"`
 	From      string `json:"from,omitempty" doc:"client address"`
 	Member    string `json:"member" doc:"member that received the request"`
@@ -25,7 +26,7 @@ type AuditRow struct {
 // FromAudit converts an audit record.
 func FromAudit(r *orrerypb.AuditRecord) AuditRow {
 	return AuditRow{
-		ID: r.GetId(), At: Time{wire.Time(r.GetAtNs())},
+		ID: r.GetId(), At: Time{wire.Time(r.GetAtNs())}, Person: r.GetAuthor().GetPerson(),
 		Who: r.GetAuthor().GetWho(), Way: r.GetAuthor().GetWay(), Scope: r.GetScope(), From: r.GetAuthor().GetFrom(), Member: r.GetAuthor().GetMember(),
 		Action: r.GetAction(), Job: r.GetJob(), Version: r.GetVersion(), Execution: FormatID(r.GetExecution()), About: r.GetAbout(), Index: r.GetIndex(),
 	}

@@ -8,9 +8,13 @@ type Booking struct {
 	Key       string    `json:"key"`
 	At        time.Time `json:"at" doc:"when it is due; once it has ended, when it ended"`
 	State     string    `json:"state" enum:"waiting,started,succeeded,failed,lost,cancelled,skipped"`
-	Execution string    `json:"execution,omitempty" doc:"absent while it waits, or if it was cancelled"`
-	Values    []Value   `json:"values,omitempty" doc:"only while it waits; afterwards its execution has them"`
+	Execution string    `json:"execution,omitempty" doc:"its run, or the last repair of that; absent while it waits, or if it was cancelled"`
+	Reason    string    `json:"reason,omitempty" doc:"why its run did not succeed, as in an execution"`
+	Error     string    `json:"error,omitempty" doc:"why the values of its call, file or message do not fit the job"`
+	Values    []Value   `json:"values,omitempty" doc:"while it waits, and after a run that did not succeed; otherwise its execution has them"`
 	Source    string    `json:"source,omitempty" doc:"the call, file or topic; absent if a user booked it"`
+	Trigger   string    `json:"trigger,omitempty" enum:"webhook,file,message" doc:"the kind of that source"`
+	Caller    string    `json:"caller,omitempty" doc:"who called the webhook, as in an execution"`
 	Member    string    `json:"member,omitempty" doc:"member that has the file"`
 	By        string    `json:"by,omitempty" doc:"name of the API token"`
 }

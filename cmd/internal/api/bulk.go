@@ -4,7 +4,7 @@ import "github.com/orrery-scheduler/orrery"
 
 // Bulk is one action on many jobs, selected by name or by a filter.
 type Bulk struct {
-	Action   string   `json:"action" enum:"run,enable,disable,delete"`
+	Action   string   `json:"action" enum:"run,retry,enable,disable,delete" doc:"retry: repair the execution that a job needs attention for"`
 	Jobs     []string `json:"jobs,omitempty" doc:"names of the jobs"`
 	Filter   *string  `json:"filter,omitempty" doc:"instead of names: parameters of GET /v1/jobs, such as status=failed&search=backup; empty selects all jobs"`
 	Expected *int     `json:"expected,omitempty" doc:"number of jobs that filter should match; if it differs, nothing is done"`
@@ -21,8 +21,8 @@ type BulkDone struct {
 type BulkResult struct {
 	Job       string      `json:"job"`
 	Done      bool        `json:"done"`
-	Unchanged bool        `json:"unchanged,omitempty" doc:"the job was already enabled or disabled"`
-	Execution string      `json:"execution,omitempty" doc:"execution that run created"`
+	Unchanged bool        `json:"unchanged,omitempty" doc:"the job was already enabled or disabled, or the retry of another job also cures it"`
+	Execution string      `json:"execution,omitempty" doc:"execution that run or retry created"`
 	Error     string      `json:"error,omitempty" doc:"why the action failed"`
 	Code      orrery.Code `json:"code,omitempty" doc:"code of the error; unknown means that the action may have happened"`
 }

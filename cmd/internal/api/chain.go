@@ -49,27 +49,31 @@ type ChainRuns struct {
 	Jobs []ChainRow `json:"jobs" nullable:"false" doc:"in dependency order"`
 	Runs []ChainRun `json:"runs" nullable:"false" doc:"latest first"`
 	Cut  bool       `json:"cut" doc:"more distant jobs are omitted"`
+
+	ByDate bool `json:"by_date,omitempty" doc:"wait_for links some of the jobs, so each run is all that ran for one date"`
 }
 
 // ChainRow is a job of the grid.
 type ChainRow struct {
 	Name  string    `json:"name"`
-	Depth int       `json:"depth" doc:"0 for a job that needs no other job of the grid, otherwise one more than the deepest job it needs"`
+	Depth int       `json:"depth" doc:"0 for a job that follows no other job of the grid, otherwise one more than the deepest job that it needs or waits for"`
 	Since time.Time `json:"since,omitzero" doc:"start of the job's known history; earlier runs have no data for it"`
 }
 
-// ChainRun is a root execution and all executions that it triggered, directly or not.
+// ChainRun is a root execution and all executions that it triggered, directly or not; or all executions for a date.
 type ChainRun struct {
 	Root       string               `json:"root" doc:"the first execution"`
 	At         time.Time            `json:"at" doc:"when the earliest known execution of the run was created"`
+	Date       string               `json:"date,omitempty" doc:"with by_date: the date that it ran for; absent for a run from before runs had dates"`
 	Executions map[string]ChainCell `json:"executions" nullable:"false" doc:"by job name; jobs that did not run are absent"`
 }
 
-// ChainCell is the execution of a job in a run.
+// ChainCell is the latest execution of a job in a run. A skipped one counts only if there is no other.
 type ChainCell struct {
 	ID       string  `json:"id"`
 	State    string  `json:"state" enum:"queued,running,backoff,cancelling,succeeded,failed,lost,cancelled,skipped"`
 	Reason   string  `json:"reason,omitempty"`
 	ExitCode int     `json:"exit_code"`
 	Took     float64 `json:"took,omitempty" doc:"duration in seconds"`
+	Earlier  int     `json:"earlier,omitempty" doc:"number of other executions of the job in this run, such as one that was repaired; skipped ones do not count"`
 }

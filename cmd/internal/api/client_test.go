@@ -99,6 +99,9 @@ func (w *clientWriter) declare(t reflect.Type) {
 	fmt.Fprintf(&w.text, "\n// %s %s\ntype %[1]s struct {\n", t.Name(), clientDocs[t.Name()])
 	for field := range t.Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if name == "-" {
+			continue
+		}
 		fmt.Fprintf(&w.text, "%s %s `json:\"%s,omitzero\"`%s\n", field.Name, w.name(field.Type), name, fieldComment(field.Tag))
 	}
 	if t.Name() == "Job" {

@@ -33,6 +33,22 @@ func (j *Job) ToDomainAsEdit(stored orrery.Job, cfg orrery.ClusterConfig) (orrer
 	return w, cmp.Or(w.CheckShown(), w.ValidateEdit(stored, cfg), withClusterCompat(w, cfg).CheckOptionsOfEdit(withClusterCompat(stored, cfg)))
 }
 
+// ToDomainAsShown is ToDomain for an edit of shown, a job as [orrery.Job.ForReaders] returns it. It accepts redacted
+// values, and the errors that shown has too. The result must not be stored.
+func (j *Job) ToDomainAsShown(shown orrery.Job, cfg orrery.ClusterConfig) (orrery.Job, error) {
+	w, errs := j.convert(cfg)
+	if errs != nil {
+		return orrery.Job{}, errs[0]
+	}
+	had := shown.Problems(cfg)
+	for _, err := range w.Problems(cfg) {
+		if shown.Name == "" || !slices.ContainsFunc(had, func(old error) bool { return old.Error() == err.Error() }) {
+			return w, err
+		}
+	}
+	return w, withClusterCompat(w, cfg).CheckOptionsOfEdit(withClusterCompat(shown, cfg))
+}
+
 // withClusterCompat returns the job with the cluster's compat as its default, which determines the valid options.
 func withClusterCompat(w orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
 	w.Compat = cmp.Or(w.Compat, cfg.Compat)

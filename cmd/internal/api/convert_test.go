@@ -344,3 +344,15 @@ func TestInvalidPolicyIsTheOnlyError(t *testing.T) {
 		t.Errorf("%v", problems)
 	}
 }
+
+func TestValuesAsOtherToolsWriteThem(t *testing.T) {
+	j := api.Job{Name: "x", Executor: "shell", ExecutorConfig: api.Options{"command": "date"}, Params: map[string]api.Param{"dry": {Type: "boolean", Default: new(api.Scalar("True"))}}}
+	j.Uses = map[string]api.Amount{"cpu": "2", "memory": "500m"}
+	if problems := j.Problems(orrery.ClusterConfig{}); len(problems) != 0 {
+		t.Errorf("%v", problems)
+	}
+	j.Uses["cpu"] = "500m"
+	if problems := j.Problems(orrery.ClusterConfig{}); len(problems) != 1 || !strings.HasPrefix(problems[0].Error(), `uses.cpu "500m": expected a whole number`) {
+		t.Errorf("%v", problems)
+	}
+}

@@ -146,6 +146,24 @@ func (j Job) Definition() Fields {
 	return fields
 }
 
+// AsWritten is Definition with the short keys that the docs use, wherever they say the same: command, overlap and needs.
+func (j Job) AsWritten() Fields {
+	if command := j.ExecutorConfig["command"]; j.Executor == orrery.ExecutorShell && j.ExecutorConfig["shell"] == "true" && command != "" && len(j.ExecutorConfig) == 2 {
+		j.Command, j.Executor, j.ExecutorConfig = command, "", nil
+	}
+	if j.Concurrency == "forbid" {
+		j.Concurrency, j.Overlap = "", "skip"
+	}
+	if j.ParentJob != "" && j.Schedule == "" {
+		j.ParentJob, j.Needs = "", []Need{{Job: j.ParentJob}}
+	}
+	fields := j.Definition()
+	if i := slices.IndexFunc(fields, func(f Field) bool { return f.Name == "description" }); i > 0 { // it belongs to the name
+		fields = slices.Concat(fields[:1], fields[i:i+1], fields[1:i], fields[i+1:])
+	}
+	return fields
+}
+
 // asWritten converts the options in a field to their natural types: switches to booleans, variables and headers
 // to maps. An option that would not survive the round trip stays a string.
 func asWritten(value any, executor string) any {
@@ -213,8 +231,7 @@ func (f Fields) MarshalJSON() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		text = append(append(append(text, '"'), field.Name...), `":`...)
-		text = append(text, value...)
+		text = append(append(appendString(text, field.Name), ':'), value...)
 	}
 	return append(text, '}'), nil
 }

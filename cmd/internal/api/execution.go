@@ -53,14 +53,16 @@ type Execution struct {
 	RetryAt    time.Time `json:"retry_at,omitzero" doc:"time of the next attempt, in state backoff"`
 	Children   []Child   `json:"children,omitempty" doc:"executions that this one triggered; only when a single execution is requested"`
 
-	Values     []Value           `json:"values,omitempty" doc:"its parameters; only when a single execution is requested"`
+	Values     []Value           `json:"values,omitempty" doc:"its parameters; only for a single execution, and in lists with limit"`
 	Results    map[string]string `json:"results,omitempty" doc:"what its last attempt hands to the jobs that need it"`
 	Booking    string            `json:"booking,omitempty" doc:"key of its booking"`
 	Source     string            `json:"source,omitempty" doc:"the call, file or topic that booked it"`
+	Trigger    string            `json:"trigger,omitempty" enum:"webhook,file,message" doc:"the kind of that source"`
+	Caller     string            `json:"caller,omitempty" doc:"who called the webhook: the name of the secret with the key, and the address"`
 	Repairs    string            `json:"repairs,omitempty" doc:"execution that this one replaces"`
 	RepairedBy string            `json:"repaired_by,omitempty"`
 	Marked     bool              `json:"marked,omitempty" doc:"it was marked as done, and did not run"`
-	By         string            `json:"by,omitempty" doc:"name of the API token that booked, retried or marked it"`
+	By         string            `json:"by,omitempty" doc:"name of the API token that started, booked, retried or marked it"`
 	Pause      string            `json:"pause,omitempty" doc:"pause that holds or skipped it, or that its failure began"`
 }
 
@@ -127,8 +129,10 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 		Reason: r.GetReason(), CreatedAt: wire.Time(r.GetCreatedNs()), Due: wire.Time(r.GetDueNs()), SkippedTo: wire.Time(r.GetSkippedToNs()),
 		Blocker: FormatID(r.GetBlocker()), Skips: r.GetSkips(), JobVersion: r.GetJobVersion(),
 		Date: orrery.Date(r.GetDate()).String(), Backfill: FormatID(r.GetBackfill()), Pause: r.GetPause(), By: r.GetAuthor().GetWho(),
-		Repairs: FormatID(r.GetRepairs()), RepairedBy: FormatID(r.GetRepairedBy()), Marked: r.GetMarked(), Results: r.GetResults(), Booking: r.GetBooking(), Source: r.GetSource(),
+		Repairs: FormatID(r.GetRepairs()), RepairedBy: FormatID(r.GetRepairedBy()), Marked: r.GetMarked(), Results: r.GetResults(), Booking: cmp.Or(r.GetBooking(), r.GetRepairsBooking()), Source: r.GetSource(),
 	}
+	base.Trigger, base.Caller = TriggerOf(r.GetBooking(), r.GetSource(), r.GetAuthor())
+	base.Values = FromValues(r.GetValues())
 	if r.GetRoot() != r.GetId() {
 		base.Root = FormatID(r.GetRoot())
 	}

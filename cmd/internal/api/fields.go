@@ -40,7 +40,7 @@ func ParseJobFields(text string) (JobFields, error) {
 		case near != "":
 			return nil, orrery.Invalidf("fields: %q: unknown field; did you mean %s?", name, near)
 		default:
-			return nil, orrery.Invalidf("fields: %q: unknown field: expected a field of a job, or recent, running, waiting, failing or command", name)
+			return nil, orrery.Invalidf("fields: %q: unknown field: expected a field of a job, or recent, running, waiting, failing, attention or command", name)
 		}
 		names = append(names, name)
 	}
@@ -75,6 +75,12 @@ func (f JobFields) Append(b []byte, j Job, now JobNow) []byte {
 // Field returns the value of a field by its JSON name, which must exist.
 func (j Job) Field(name string) any {
 	return reflect.ValueOf(j).Field(jobFields[name].index).Interface()
+}
+
+// WithField returns the job with another value in a field. name and value are as for [Job.Field].
+func (j Job) WithField(name string, value any) Job {
+	reflect.ValueOf(&j).Elem().Field(jobFields[name].index).Set(reflect.ValueOf(value))
+	return j
 }
 
 // Differing returns the names of the fields whose values differ in JSON. All empty values are equal.

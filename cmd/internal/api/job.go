@@ -75,7 +75,7 @@ type Job struct {
 	Join          string            `json:"join,omitempty" enum:"all,any" doc:"run after all of the needed jobs or after any of them"`
 	WaitFor       []Need            `json:"wait_for,omitempty" doc:"jobs that must have ended for the same date before a due run starts"`
 	FinishBy      string            `json:"finish_by,omitempty" doc:"time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that"`
-	Params        map[string]Param  `json:"params,omitempty" doc:"parameters of a run, by name"`
+	Params        Params            `json:"params,omitempty" doc:"parameters of a run, by name; forms keep their order"`
 	Triggers      []Trigger         `json:"triggers,omitempty" doc:"calls, files and messages that start the job"`
 	Uses          map[string]Amount `json:"uses,omitempty" doc:"amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'"`
 	PauseAfter    int               `json:"pause_after,omitempty" minimum:"0" doc:"pause the job after this many failures in a row; 0 is never"`
@@ -88,12 +88,18 @@ type Job struct {
 	SkipCount    uint64 `json:"skip_count,omitempty" readOnly:"true" doc:"number of skipped due times"`
 	LastSkip     Time   `json:"last_skip,omitzero" readOnly:"true" doc:"time of the last skip"`
 	PausedBy     string `json:"paused_by,omitempty" readOnly:"true" doc:"pause that holds the job now, or its next due time"`
+	PausedFrom   Time   `json:"paused_from,omitzero" readOnly:"true" doc:"when that pause begins; absent if it holds the job now"`
+	PausedUntil  Time   `json:"paused_until,omitzero" readOnly:"true" doc:"when it ends; absent if it has no end"`
+	PauseCause   string `json:"pause_cause,omitempty" readOnly:"true" enum:"failures,skip,disable" doc:"set if Orrery wrote that pause for this job: its pause_after, job skip, or job disable --until"`
 	ScheduleText string `json:"schedule_text,omitempty" readOnly:"true" doc:"human-readable description of the schedule"`
 
 	Version   uint64    `json:"version,omitempty" readOnly:"true" doc:"version of the definition, also in the ETag; use it with If-Match"`
 	CreatedAt time.Time `json:"created_at,omitzero" readOnly:"true" doc:"time of creation"`
 	UpdatedAt time.Time `json:"updated_at,omitzero" readOnly:"true" doc:"time of the last change"`
 }
+
+// PausedNow reports whether a pause holds the job now, and not only at its next due time.
+func (j Job) PausedNow() bool { return j.PausedBy != "" && j.PausedFrom.IsZero() }
 
 // DST says how fixed times are handled at DST transitions.
 type DST struct {
@@ -203,8 +209,8 @@ func DescribeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time)
 	if len(w.Needs) > 0 {
 		all = append(all, "after "+DescribeNeeds(w))
 	}
-	for _, t := range w.Triggers {
-		all = append(all, "on "+t.String())
+	if len(w.Triggers) > 0 {
+		all = append(all, DescribeTriggers(w))
 	}
 	if len(w.WaitFor) > 0 {
 		all = append(all, "waits for "+DescribeNeeds(orrery.Job{Needs: w.WaitFor}))

@@ -19,6 +19,8 @@ type JobNow struct {
 	Command string `json:"command" doc:"what the job runs, in one line, without possible secrets"`
 
 	Failing *Streak `json:"failing,omitempty" doc:"absent or null unless the last run failed or was lost"`
+
+	Attention []Attention `json:"attention,omitempty" doc:"why the job needs attention, most urgent first, including what has been acknowledged"`
 }
 
 // Streak is a job's current series of failed or lost runs.

@@ -27,7 +27,9 @@ const Anonymous = "anonymous"
 // Session describes the caller. After login, a browser is authenticated by a cookie.
 type Session struct {
 	Name      string    `json:"name" doc:"the person, or the name of the token; anonymous if none is required"`
-	Way       string    `json:"way" enum:"login,token,proxy,configuration,anonymous" doc:"how the caller was authenticated"`
+	Person    string    `json:"person,omitempty" doc:"the provider's iss and sub, joined by #; unlike a name, it never changes"`
+	LogoutURL string    `json:"logout_url,omitempty" doc:"where a person behind a proxy logs out, if the proxy has said so"`
+	Way       string    `json:"way" enum:"login,token,pipeline,proxy,configuration,anonymous" doc:"how the caller was authenticated"`
 	Scope     string    `json:"scope" enum:"none,ping,read,run,write,admin" doc:"the highest of the roles"`
 	Roles     []Grant   `json:"roles" nullable:"false" doc:"the highest role in each scope; one in * applies to all"`
 	Scopes    []string  `json:"scopes" nullable:"false" doc:"the defined scopes that the caller may read"`

@@ -30,7 +30,7 @@ type Named struct {
 	Calendar    string `json:"calendar,omitempty" kind:"calendar" doc:"name of the calendar"`
 	Pause       string `json:"pause,omitempty" kind:"pause" doc:"name of the pause"`
 	Resource    string `json:"resource,omitempty" kind:"resource" doc:"name of the resource"`
-	Scope       string `json:"scope,omitempty" kind:"scope, calendar or pause" doc:"name of the scope; '*' is the whole cluster. A calendar with a scope is only for its jobs, and a pause holds only these"`
+	Scope       string `json:"scope,omitempty" kind:"scope, calendar, pause or resource" doc:"name of the scope; '*' is the whole cluster. A calendar or resource with a scope is only for its jobs, and a pause holds only these. Without the key, they keep their scope"`
 	Description string `json:"description,omitempty" doc:"what it is for"`
 
 	Dates Words `json:"dates,omitempty" kind:"calendar" doc:"'2027-05-06', '2027-12-24..2027-12-31' or yearly '12-25', each optionally followed by a name; or weekdays, such as 'SAT,SUN' or 'MON#2'"`
@@ -47,15 +47,20 @@ type Named struct {
 
 	Capacity Amount `json:"capacity,omitempty" kind:"resource" doc:"how much of it the cluster has; 0 stops all jobs that use it"`
 
+	Quotas map[string]Amount `json:"quotas,omitempty" kind:"scope" doc:"the most that it may have of jobs, concurrent runs, waiting bookings and tokens, by the keys jobs, runs, bookings and tokens. Default: no limit"`
+
 	RunAs      Words  `json:"run_as,omitempty" kind:"scope" doc:"system users that its jobs may run as, the default first; or 'any': as the member allows. Required"`
 	Secrets    Words  `json:"secrets,omitempty" kind:"scope" doc:"secrets without a scope that its jobs may use"`
 	Admin      Words  `json:"admin,omitempty" kind:"scope" doc:"groups and email addresses that may also change its roles, receivers and tokens, and see its audit log; '*' is everyone who logs in"`
-	Write      Words  `json:"write,omitempty" kind:"scope" doc:"those that may also change its jobs, calendars, pauses and secrets"`
+	Write      Words  `json:"write,omitempty" kind:"scope" doc:"those that may also change its jobs, calendars, pauses, resources and secrets"`
 	Run        Words  `json:"run,omitempty" kind:"scope" doc:"those that may also run and cancel its jobs"`
 	Read       Words  `json:"read,omitempty" kind:"scope" doc:"those that may see its jobs, executions, output, calendars and pauses"`
 	Notify     Words  `json:"notify,omitempty" kind:"scope" doc:"services to notify instead of the members', each 'NAME URL' or 'NAME URL KEY'"`
 	NotifyWhen Words  `json:"notify_when,omitempty" kind:"scope" doc:"default of its jobs' notify.when"`
 	OwnerEmail string `json:"owner_email,omitempty" kind:"scope" doc:"default of its jobs' owner_email"`
+
+	Pipelines  []Pipeline `json:"pipelines,omitempty" kind:"scope" doc:"runs of CI systems that have a role in it, by their ID tokens. Only an admin of '*' can add an issuer"`
+	ReadTokens Words      `json:"read_tokens,omitempty" kind:"scope" doc:"tokens and pipelines of other scopes that have the role read in it, each 'SCOPE/NAME' or 'SCOPE/*'"`
 }
 
 // NamedOf returns a definition that has only its kind and name.
@@ -118,8 +123,11 @@ func (n Named) Warnings(cfg orrery.ClusterConfig, now time.Time) []string {
 	switch n.Kind() {
 	case KindCalendar:
 		return n.ToCalendar().Warnings(orrery.DateOf(now, zoneOf(orrery.Job{}, cfg)))
-	case KindResource, KindScope:
+	case KindResource:
 		return nil
+	case KindScope:
+		scope, _ := n.ToScope()
+		return scope.PipelineWarnings()
 	}
 	pause, _ := n.ToPause(cfg)
 	return pause.Warnings(cfg, now)
@@ -151,7 +159,7 @@ func (n Named) ToResource() (orrery.Resource, error) {
 	if n.Capacity == "" {
 		c.fail(check.Missingf("capacity", "expected the amount that the cluster has, such as 1 for a lock"))
 	}
-	r := orrery.Resource{Name: n.Resource, Description: n.Description, Capacity: c.amount("capacity", n.Capacity)}
+	r := orrery.Resource{Name: n.Resource, Description: n.Description, Capacity: c.amount("capacity", n.Capacity), Scope: n.Scope}
 	return r, cmp.Or(c.errs...)
 }
 
@@ -190,7 +198,7 @@ func FromNamed(n *orrerypb.Named) Named {
 	case KindCalendar:
 		return FromCalendar(wire.ToCalendar(n))
 	case KindResource:
-		return Named{Resource: n.GetName(), Description: n.GetDescription(), Capacity: fromAmount(n.GetName(), n.GetCapacity())}
+		return Named{Resource: n.GetName(), Description: n.GetDescription(), Capacity: fromAmount(n.GetName(), n.GetCapacity()), Scope: n.GetScope()}
 	case KindScope:
 		return FromScope(wire.ToScope(n))
 	}
@@ -220,7 +228,10 @@ type NamedView struct {
 	Users      []string  `json:"users,omitempty" doc:"of a calendar or resource: the first jobs and pauses that use it"`
 	AllUsers   int       `json:"all_users,omitempty" doc:"total number of users"`
 	Window     *Window   `json:"window,omitempty" doc:"of a pause: the current or next window; absent if none is left"`
+	Ended      *Window   `json:"ended,omitempty" doc:"of a pause that does not repeat and has ended: its window"`
 	Usage      *Usage    `json:"usage,omitempty" doc:"of the current version of a resource"`
+
+	Quotas []QuotaUse `json:"quotas,omitempty" doc:"of the current version of a scope"`
 }
 
 // Window is a period in which a pause is in force.
@@ -231,7 +242,17 @@ type Window struct {
 	Active bool      `json:"active" doc:"it is in force now"`
 	Whom   string    `json:"whom" doc:"human-readable description of the jobs or members that it pauses"`
 	By     string    `json:"by,omitempty" doc:"name of the API token that wrote the pause"`
+	Cause  string    `json:"cause,omitempty" enum:"failures,skip,disable" doc:"of a pause that Orrery wrote for one job: its pause_after, job skip, or job disable --until"`
+	Job    string    `json:"job,omitempty" doc:"with cause: that job"`
+	Last   time.Time `json:"last,omitzero" doc:"with the cause skip: the last due time that is skipped; from is the first"`
 }
+
+// The causes of the pauses that Orrery writes for one job. They are that job's matter, not the cluster's.
+const (
+	PauseByFailures = "failures" // pause_after
+	PauseBySkip     = "skip"     // job skip
+	PauseByDisable  = "disable"  // job disable --until
+)
 
 // Held counts the due times that a pause holds, and what happens to them when it ends.
 type Held struct {
@@ -240,6 +261,9 @@ type Held struct {
 	Due     int       `json:"due"`
 	Runs    int       `json:"runs"`
 	Lost    int       `json:"lost"`
+
+	StillHeld      int  `json:"still_held,omitempty" doc:"number of due times that do not run when the pause ends, because another one holds their job"`
+	SchedulePaused bool `json:"schedule_paused,omitempty" doc:"the pause of the whole schedule holds all these jobs too"`
 }
 
 // HeldJob counts the due times of one job that a pause holds.
@@ -251,6 +275,8 @@ type HeldJob struct {
 	Missed string    `json:"missed" enum:"skip,once,all" doc:"the policy that applies"`
 	Runs   int       `json:"runs" doc:"number of due times that run when the pause ends"`
 	Lost   int       `json:"lost" doc:"number of due times that will be older than the job's misfire_window"`
+
+	PausedBy string `json:"paused_by,omitempty" doc:"another pause that still holds the job when this one ends"`
 }
 
 // DueMove is the effect of a changed calendar on a job: the first of its due times that differs.
@@ -267,6 +293,20 @@ type Holiday struct {
 	Date     string `json:"date"`
 	Calendar string `json:"calendar"`
 	Name     string `json:"name,omitempty"`
+}
+
+// ImportedCalendar is a file of holidays as a calendar.
+type ImportedCalendar struct {
+	Definition Named    `json:"definition" doc:"its name is a suggestion, and absent if the file gives none"`
+	Notes      []string `json:"notes" nullable:"false" doc:"the first 100 entries that were left out or need a look, each with its line"`
+	AllNotes   int      `json:"all_notes" doc:"total number of notes"`
+	Years      []Year   `json:"years" nullable:"false" doc:"this year and the next two"`
+}
+
+// Year counts the days of a calendar in a year.
+type Year struct {
+	Year int `json:"year"`
+	Days int `json:"days"`
 }
 
 // Outlook describes how calendars, pauses and backfills will affect a job.

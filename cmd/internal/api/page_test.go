@@ -1,7 +1,6 @@
 package api_test
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/schema"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated tables in docs")
@@ -23,9 +23,6 @@ const docsDir = "../../../docs/"
 
 // jobPages are the pages with generated tables and example jobs.
 var jobPages = []string{"jobs.md", "reference.md"}
-
-// dkronSynonyms are the fields that dkron.md documents instead of reference.md.
-var dkronSynonyms = []string{"concurrency", "parent_job", "retry.max"}
 
 func readPage(t *testing.T, name string) string {
 	t.Helper()
@@ -58,7 +55,7 @@ func TestDocTablesMatchCode(t *testing.T) {
 		}
 	}
 	dkron := readPage(t, "dkron.md")
-	for _, name := range dkronSynonyms {
+	for _, name := range schema.DkronSynonyms() {
 		p.documented[name] = true
 		if !strings.Contains(dkron, "\n| `"+name) {
 			t.Errorf("docs/dkron.md has no row for the field %s", name)
@@ -122,15 +119,14 @@ func (p *page) table(kind string, args []string) string {
 	case "schedules":
 		return p.schedules(args)
 	case "fields":
-		return p.fields(args)
-	case "named":
-		table := "| field | meaning | default |\n|---|---|---|\n"
-		for _, f := range reflect.VisibleFields(reflect.TypeFor[api.Named]()) {
-			if kind := f.Tag.Get("kind"); kind == "" || kind == args[0] {
-				table += p.field(f, "", nil)
-			}
+		for _, name := range schema.Section(args[0]) {
+			p.documented[name] = true
 		}
-		return table
+		return p.fields(fieldsNamed[api.Job](schema.Section(args[0])))
+	case "named":
+		return p.fields(schema.NamedFields(args[0]))
+	case "list":
+		return p.fields(fieldsNamed[api.Declaration](args))
 	case "notice":
 		var names []string
 		for _, f := range reflect.VisibleFields(reflect.TypeFor[orrery.Notice]()) {
@@ -185,28 +181,30 @@ func (p *page) schedules(args []string) string {
 	return table
 }
 
-func (p *page) fields(names []string) string {
-	table := "| field | meaning | default |\n|---|---|---|\n"
-	t := reflect.TypeFor[api.Job]()
+// fieldsNamed returns the fields with these JSON names, in the order of the names.
+func fieldsNamed[T any](names []string) (found []reflect.StructField) {
+	all := reflect.VisibleFields(reflect.TypeFor[T]())
 	for _, name := range names {
-		i := slices.IndexFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return jsonName(f) == name })
-		if i < 0 || p.documented[name] {
-			p.t.Errorf("field %s is unknown or listed twice", name)
-			continue
-		}
-		p.documented[name] = true
-		table += p.field(t.Field(i), "", defaults())
+		found = append(found, all[slices.IndexFunc(all, func(f reflect.StructField) bool { return jsonName(f) == name })])
+	}
+	return found
+}
+
+func (p *page) fields(all []reflect.StructField) string {
+	table := "| field | meaning | default |\n|---|---|---|\n"
+	for _, f := range all {
+		table += p.field(f, "")
 	}
 	return table
 }
 
 // field returns the row of a field, or the rows of its subfields.
-func (p *page) field(f reflect.StructField, path string, defaults map[string]any) string {
+func (p *page) field(f reflect.StructField, path string) string {
 	path += jsonName(f)
-	if slices.Contains(dkronSynonyms, path) {
+	if jsonName(f) == "-" || schema.IsDkronSynonym(path) {
 		return ""
 	}
-	doc := f.Tag.Get("doc")
+	doc := schema.Doc(f)
 	if doc == "" {
 		p.t.Errorf("field %s has no doc tag", path)
 	}
@@ -215,7 +213,6 @@ func (p *page) field(f reflect.StructField, path string, defaults map[string]any
 		t = t.Elem()
 	}
 	if t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[api.Job]().PkgPath() && t != reflect.TypeFor[api.Time]() {
-		inner, _ := defaults[jsonName(f)].(map[string]any)
 		rows := ""
 		if t.NumField() > 0 && f.Type.Kind() == reflect.Slice {
 			path += "[]"
@@ -223,7 +220,7 @@ func (p *page) field(f reflect.StructField, path string, defaults map[string]any
 			path += ".NAME"
 		}
 		for i := range t.NumField() {
-			rows += p.field(t.Field(i), path+".", inner)
+			rows += p.field(t.Field(i), path+".")
 		}
 		return rows
 	}
@@ -231,45 +228,11 @@ func (p *page) field(f reflect.StructField, path string, defaults map[string]any
 	if len(values) > 0 {
 		doc += ". Values: `" + strings.Join(values, "`, `") + "`"
 	}
-	return fmt.Sprintf("| `%s` | %s | %s |\n", path, quotesAsCode(doc), defaultCell(f, values, defaults[jsonName(f)]))
-}
-
-// quotesAsCode turns the single quotes of a doc tag into backticks.
-func quotesAsCode(doc string) string {
-	return regexp.MustCompile(`(^|[\s(])'(\S+?)'`).ReplaceAllString(doc, "$1`$2`")
-}
-
-// defaultCell formats the default of a field, or returns "" if it is the zero value.
-func defaultCell(f reflect.StructField, values []string, value any) string {
-	switch value := value.(type) {
-	case float64:
-		if value != 0 {
-			return fmt.Sprintf("`%v`", value)
-		}
-	case string:
-		if d, err := time.ParseDuration(value); err == nil && d > 0 {
-			return "`" + regexp.MustCompile(`([hm])0[ms](0s)?$`).ReplaceAllString(d.String(), "$1") + "`"
-		}
+	fallback := ""
+	if value := schema.Default(f, path); value != nil {
+		fallback = fmt.Sprintf("`%v`", value)
 	}
-	if len(values) > 0 && f.Type.Kind() == reflect.String && f.Tag.Get("readOnly") == "" && f.Tag.Get("enum")[0] != ',' {
-		return "`" + values[0] + "`"
-	}
-	return ""
-}
-
-// defaults merges the defaults of an empty job and of a job with a queue.
-func defaults() map[string]any {
-	var all map[string]any
-	for _, overlap := range []orrery.Overlap{orrery.OverlapQueue, orrery.OverlapAllow} {
-		text, err := json.Marshal(api.FromDomain(orrery.Job{Overlap: overlap}.WithDefaults(orrery.ClusterConfig{})))
-		if err != nil {
-			panic(err)
-		}
-		if err := json.Unmarshal(text, &all); err != nil { // into the same map: queue_limit stays
-			panic(err)
-		}
-	}
-	return all
+	return fmt.Sprintf("| `%s` | %s | %s |\n", path, doc, fallback)
 }
 
 func jsonName(f reflect.StructField) string {

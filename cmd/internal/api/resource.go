@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/json"
 	"strconv"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -35,7 +36,13 @@ func (c *conversion) amount(field string, a Amount) int64 {
 	return n
 }
 
-func (c *conversion) use(resource string, a Amount) int64 { return c.amount("uses."+resource, a) }
+func (c *conversion) use(resource string, a Amount) int64 {
+	if counted := resource == orrery.ResourceCPU || resource == orrery.ResourceSlots; counted && !check.IsNumber(strings.Trim(string(a), " +")) {
+		c.fail(check.Valuef("uses."+resource, "%s: expected a whole number such as 1, without a unit", check.Quote(string(a))))
+		return 1
+	}
+	return c.amount("uses."+resource, a)
+}
 
 func fromAmount(resource string, n int64) Amount { return Amount(orrery.FormatAmount(resource, n)) }
 

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -62,18 +63,25 @@ func (n Named) ToScope() (orrery.Scope, error) {
 		Name: n.Scope, Description: n.Description, Members: n.Members, RunAs: n.RunAs, Secrets: n.Secrets, Notify: n.Notify, OwnerEmail: n.OwnerEmail,
 		Roles: map[orrery.Role][]string{orrery.RoleAdmin: n.Admin, orrery.RoleWrite: n.Write, orrery.RoleRun: n.Run, orrery.RoleRead: n.Read},
 	}
+	c := conversion{}
+	s.Quotas = c.quotas(n.Quotas)
 	var err error
+	s.ReadTokens = n.ReadTokens
+	if s.Pipelines, err = toPipelines(n.Pipelines); err != nil {
+		return s, err
+	}
 	if s.NotifyWhen, err = orrery.ParseNews(n.NotifyWhen); err != nil {
 		return s, check.OfValue("notify_when", err)
 	}
-	return s, nil
+	return s, cmp.Or(c.errs...)
 }
 
 // FromScope is the inverse of [Named.ToScope].
 func FromScope(s orrery.Scope) Named {
 	return Named{
-		Scope: s.Name, Description: s.Description, Members: s.Members, RunAs: s.RunAs, Secrets: s.Secrets,
+		Scope: s.Name, Description: s.Description, Members: s.Members, RunAs: s.RunAs, Secrets: s.Secrets, Quotas: fromQuotas(s.Quotas),
 		Admin: s.Roles[orrery.RoleAdmin], Write: s.Roles[orrery.RoleWrite], Run: s.Roles[orrery.RoleRun], Read: s.Roles[orrery.RoleRead],
+		Pipelines: fromPipelines(s.Pipelines), ReadTokens: s.ReadTokens,
 		Notify: s.Notify, NotifyWhen: s.NotifyWhen.Names(), OwnerEmail: s.OwnerEmail,
 	}
 }

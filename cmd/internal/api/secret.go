@@ -13,6 +13,7 @@ type Secret struct {
 	SetAt    Time     `json:"set_at"`
 	SetBy    string   `json:"set_by" doc:"name of the API token"`
 	Jobs     []string `json:"jobs" doc:"jobs that refer to the secret, at most 100"`
+	Notifies []string `json:"notifies,omitempty" doc:"scopes whose notify refers to the secret"`
 	JobCount uint64   `json:"job_count" doc:"number of jobs that refer to the secret"`
 }
 
@@ -20,7 +21,7 @@ type Secret struct {
 func FromSecret(s *orrerypb.SecretView) Secret {
 	return Secret{
 		Name: s.GetName(), Scope: s.GetScope(), Admin: s.GetAdmin(), SetAt: Time{wire.Time(s.GetSetNs())}, SetBy: s.GetAuthor().GetWho(),
-		Jobs: append([]string{}, s.GetJobs()...), JobCount: s.GetUses(),
+		Jobs: append([]string{}, s.GetJobs()...), JobCount: s.GetUses(), Notifies: s.GetNotifies(),
 	}
 }
 

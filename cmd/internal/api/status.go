@@ -17,7 +17,8 @@ type Status struct {
 	Warnings []string `json:"warnings,omitempty" doc:"what works, but is unsafe or will soon stop working"`
 	Member   string   `json:"member" doc:"source of this status: the leader, if reachable"`
 
-	ProblemKinds []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource" doc:"what each problem is about, in the same order; older releases send none"`
+	ProblemKinds  []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource,scope" doc:"what each problem is about, in the same order; older releases send none"`
+	OtherProblems []string `json:"other_problems,omitempty" doc:"the problems that do not repeat attention"`
 
 	Leader string    `json:"leader" doc:"empty if this member knows no leader"`
 	Since  time.Time `json:"since" doc:"when this member learned of the leader"`
@@ -35,9 +36,15 @@ type Status struct {
 
 	Pauses []Window `json:"pauses,omitempty" doc:"pauses in force"`
 
+	Attention       []Attention    `json:"attention" doc:"why jobs need attention, most urgent first; a stranded job is part of the entry that has its cure. Older releases send none"`
+	AllAttention    int            `json:"all_attention" doc:"total number of jobs that need attention"`
+	AttentionKinds  map[string]int `json:"attention_kinds,omitempty" doc:"those jobs by their most urgent kind"`
+	Acknowledged    []Attention    `json:"acknowledged,omitempty" doc:"like attention, for what has been acknowledged; these are not problems"`
+	AllAcknowledged int            `json:"all_acknowledged,omitempty" doc:"total number of jobs with acknowledged problems"`
+
 	Jobs        int             `json:"jobs"`
 	Open        int             `json:"open" doc:"number of running or waiting executions"`
-	Stuck       []StuckRun      `json:"stuck" doc:"executions that have waited for more than a minute to start, longest first"`
+	Stuck       []StuckRun      `json:"stuck" doc:"executions that have waited too long to start, one for each job, longest first"`
 	FailedJobs  []FailedJob     `json:"failed_jobs" doc:"enabled jobs whose latest execution failed or was lost, newest first; an overview sorts by the start of the streak"`
 	AllFailed   int             `json:"all_failed_jobs" doc:"total number of failed jobs"`
 	Unplaced    []UnplacedJob   `json:"unplaced_jobs,omitempty" doc:"enabled jobs whose latest due time found no member"`
@@ -109,12 +116,19 @@ func (s *Status) Problem(format string, args ...any) { s.ProblemOf(KindCluster, 
 
 // ProblemOf adds a problem of a kind: KindCluster, or that of a definition.
 func (s *Status) ProblemOf(kind, format string, args ...any) {
+	s.OtherProblems = append(s.OtherProblems, fmt.Sprintf(format, args...))
+	s.AttentionProblem(kind, format, args...)
+}
+
+// AttentionProblem is like ProblemOf, for a sentence that repeats Attention.
+func (s *Status) AttentionProblem(kind, format string, args ...any) {
 	s.Problems, s.ProblemKinds = append(s.Problems, fmt.Sprintf(format, args...)), append(s.ProblemKinds, kind)
 }
 
 // WorstProblem is like Problem, but puts it first.
 func (s *Status) WorstProblem(format string, args ...any) {
 	s.Problems, s.ProblemKinds = slices.Insert(s.Problems, 0, fmt.Sprintf(format, args...)), slices.Insert(s.ProblemKinds, 0, KindCluster)
+	s.OtherProblems = slices.Insert(s.OtherProblems, 0, s.Problems[0])
 }
 
 // Ago formats the time between t and now in at most two units, such as 3h20m.

@@ -19,6 +19,7 @@ type Token struct {
 	Role      string    `json:"role,omitempty" enum:"ping,read,run,write,admin,proxy" doc:"absent for a login, whose roles follow from its groups"`
 	Groups    []string  `json:"groups,omitempty" doc:"of a login"`
 	By        string    `json:"by" doc:"who created it"`
+	Person    string    `json:"person,omitempty" doc:"whose login it is, or who created it: the provider's iss and sub, joined by #"`
 	CreatedAt time.Time `json:"created_at"`
 	ExpiresAt time.Time `json:"expires_at"`
 	LastUsed  string    `json:"last_used,omitempty" doc:"the date of its last use, in UTC; absent if there was none"`
@@ -28,7 +29,7 @@ type Token struct {
 // FromToken converts a token to its JSON form.
 func FromToken(w *orrerypb.TokenRecord) Token {
 	t := Token{
-		ID: FormatID(w.GetId()), Name: w.GetName(), Scope: w.GetScope(), Groups: w.GetGroups(), By: w.GetAuthor().GetWho(),
+		ID: FormatID(w.GetId()), Name: w.GetName(), Scope: w.GetScope(), Groups: w.GetGroups(), By: w.GetAuthor().GetWho(), Person: w.GetAuthor().GetPerson(),
 		CreatedAt: wire.Time(w.GetCreatedNs()), ExpiresAt: wire.Time(w.GetExpiresNs()),
 	}
 	if w.GetProxy() {
@@ -61,7 +62,8 @@ type TokenRequest struct {
 
 // Revoked lists the tokens and logins that a request has revoked.
 type Revoked struct {
-	IDs []string `json:"ids" nullable:"false"`
+	IDs        []string `json:"ids" nullable:"false"`
+	LoginsLeft int      `json:"logins_left,omitempty" doc:"logins of the person that still have a role in the caller's scopes: only an admin of the whole cluster can end them"`
 }
 
 // Grant is a role of the caller.

@@ -274,6 +274,11 @@ func (o *Options) convert(values map[string]any) error {
 		if err != nil {
 			return orrery.Invalidf("%s: %v", name, err)
 		}
+		if _, isList := values[name].([]any); isList && name == "command" && values["image"] != nil && values["shell"] == nil {
+			if operator, _ := orrery.NeedsShell(text); strings.HasSuffix(operator, "=") {
+				text = strings.Replace(text, "=", `\=`, 1) // a container's first argument, such as if=/dev/zero, is no assignment
+			}
+		}
 		(*o)[name] = text
 	}
 	return nil

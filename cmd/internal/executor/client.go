@@ -77,6 +77,9 @@ type Options struct {
 	// earlier agent has started it: agents of the first release find no other.
 	OneSupervisor bool
 
+	// ResultsKey is the public key with which secret results are sealed. nil: they are only masked.
+	ResultsKey []byte
+
 	// OpenSecret decrypts a secret of the cluster. Its errors contain no value, and are
 	// reported as those of attempts. nil: there are no secrets.
 	OpenSecret func(name string, sealed []byte) (string, error)
@@ -112,7 +115,7 @@ func (o Options) settings() *supervisorpb.Settings {
 	return &supervisorpb.Settings{
 		DisableShell: o.DisableShell, DisableSu: o.DisableSu,
 		SpoolAttemptBytes: o.Spool.Attempt, SpoolMaxBytes: o.Spool.Total, SpoolMaxAgeNs: int64(o.Spool.Age),
-		RunAs: o.RunAs, PluginDirs: o.Plugins, Member: o.Member, JobEnv: o.JobEnv, Docker: o.Docker,
+		RunAs: o.RunAs, PluginDirs: o.Plugins, Member: o.Member, JobEnv: o.JobEnv, Docker: o.Docker, ResultsKey: o.ResultsKey,
 	}
 }
 

@@ -29,6 +29,7 @@ func TestContainers_long(t *testing.T) {
 		"termination": testContainerTermination, "restarts": testContainerSurvives, "ends unwatched": testContainerEndsUnwatched,
 		"limits after a restart": testLimitsSurvive, "secret on standard input": testUnknownSecret, "removed": testContainerRemoved,
 		"engine away": testEngineAway, "start unanswered": testStartUnanswered, "start lost": testStartLost, "name in use": testNameInUse,
+		"arguments": testContainerArguments, "latin-1": testInvalidTextSurvives,
 	})
 }
 
@@ -137,6 +138,44 @@ func testContainerOptions(t *testing.T, e *engine) {
 	d.expect(4, "", "99999\n100000\n")
 	if lines := strings.Count(d.stored(4, spool.Stdout), "\n"); lines != 100001 {
 		t.Errorf("%d lines are stored", lines)
+	}
+}
+
+func testContainerArguments(t *testing.T, e *engine) {
+	d := newDock(t, e, e.socket)
+	const value = `a  "b" $customer; *`
+	for i, c := range []struct {
+		tag     string
+		options []string
+		want    string
+	}{
+		{"echo", []string{"command", "set foo bar"}, "got set foo bar\n"},
+		{"echo", []string{"command", `if\=x '#' y`}, "got if=x # y\n"},
+		{"echo", []string{"command", "cd /bin && echo $PWD"}, "/bin\n"},
+		{"bare", []string{"command", "exec sh -c 'echo bare'"}, "bare\n"},
+		{"echo", []string{"args", "--job=${ORRERY_JOB} $$1"}, "got --job=backup $1\n"},
+		{"echo", []string{"entrypoint", "/bin/busybox printf <%s>", "args", `["$customer", "", 1.0]`}, "<" + value + "><><1.0>"},
+		{"echo", []string{"entrypoint", "/bin/busybox echo", "command", "exit 1"}, "exit 1\n"},
+		{"echo", []string{"entrypoint", "/bin/busybox echo alone"}, "alone\n"},
+	} {
+		p := withParams(t, d.order(uint64(i+1), append(c.options, "image", e.registry+"/busybox:"+c.tag)...), value)
+		p.Run.ExecutorConfig = orrery.Job{Executor: "docker", ExecutorConfig: p.Run.ExecutorConfig}.AttemptOptions()
+		d.Start(p)
+		if r := d.expect(uint64(i+1), "", ""); string(r.Output) != c.want {
+			t.Errorf("%q: got %q, want %q", c.options, r.Output, c.want)
+		}
+	}
+}
+
+func testInvalidTextSurvives(t *testing.T, e *engine) {
+	d := newDock(t, e, e.socket)
+	d.Start(d.order(1, "command", gated(`printf 'caf\351 na\357ve \374\374\374\nbefore\n'`, "echo after")))
+	d.waitOutput(1, "before")
+	d.killSupervisor()
+	d.openGate()
+	d.expect(1, "", "after")
+	if got := d.stored(1, spool.Any); got != "caf\xe9 na\xefve \xfc\xfc\xfc\nbefore\nafter\n" {
+		t.Errorf("stored %q", got)
 	}
 }
 

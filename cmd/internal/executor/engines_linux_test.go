@@ -138,12 +138,14 @@ func (e *engine) startRegistries(t *testing.T) {
 		return fmt.Sprintf(`{"mediaType": %q, "digest": %q, "size": %d}`, kind, digest, len(content))
 	}
 	layer := busyboxLayer(t)
-	config := fmt.Sprintf(`{"os": "linux", "architecture": %q, "author": %q, "rootfs": {"type": "layers", "diff_ids": ["sha256:%x"]},
-		"config": {"Entrypoint": ["/bin/busybox"], "Cmd": ["echo", "the default"], "Env": ["PATH=/bin"]}}`, runtime.GOARCH, rand.Text(), sha256.Sum256(layer))
-	const kind = "application/vnd.oci.image.manifest.v1+json"
-	manifest := fmt.Sprintf(`{"schemaVersion": 2, "mediaType": %q, "config": %s, "layers": [%s]}`, kind,
-		blob("application/vnd.oci.image.config.v1+json", []byte(config)), blob("application/vnd.oci.image.layer.v1.tar", layer))
-	push("PUT", "/v2/busybox/manifests/latest", kind, []byte(manifest))
+	for tag, entrypoint := range map[string]string{"latest": `["/bin/busybox"]`, "echo": `["/bin/busybox", "echo", "got"]`, "bare": "null"} {
+		config := fmt.Sprintf(`{"os": "linux", "architecture": %q, "author": %q, "rootfs": {"type": "layers", "diff_ids": ["sha256:%x"]},
+		"config": {"Entrypoint": %s, "Cmd": ["echo", "the default"], "Env": ["PATH=/bin"]}}`, runtime.GOARCH, rand.Text(), sha256.Sum256(layer), entrypoint)
+		const kind = "application/vnd.oci.image.manifest.v1+json"
+		manifest := fmt.Sprintf(`{"schemaVersion": 2, "mediaType": %q, "config": %s, "layers": [%s]}`, kind,
+			blob("application/vnd.oci.image.config.v1+json", []byte(config)), blob("application/vnd.oci.image.layer.v1.tar", layer))
+		push("PUT", "/v2/busybox/manifests/"+tag, kind, []byte(manifest))
+	}
 	serve := func(private bool) (address string) {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch user, pass, _ := r.BasicAuth(); {

@@ -81,7 +81,7 @@ func TestExecutorPlugins(t *testing.T) {
 	}{
 		"it works":                    {"odd", "work", 0, orrery.ReasonNone, []string{"one\n", "two\n"}},
 		"it answers in the end":       {"odd", "answer", 0, orrery.ReasonNone, []string{"of backup\n"}},
-		"it fails":                    {"odd", "fail", 0, orrery.ReasonExit, []string{"tried\norrery: the queue is full\n"}},
+		"it fails":                    {"odd", "fail", 0, orrery.ReasonExit, []string{"tried", "\norrery: the queue is full\n"}}, // two pipes, read in any order
 		"it crashes":                  {"odd", "crash", 0, orrery.ReasonExit, []string{"dkron-executor-odd exited without answering: exit status 2\n"}},
 		"it hangs until the time-out": {"odd", "hang", 300 * time.Millisecond, orrery.ReasonTimeout, nil},
 		"it floods":                   {"odd", "flood", 0, orrery.ReasonNone, []string{"the end\n"}},

@@ -20,9 +20,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/idtoken"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
@@ -37,6 +37,7 @@ import (
 type Options struct {
 	Tokens      []auth.Token // none: every caller is admin, until a scope is defined
 	Scoped      bool         // see [Gate.SetScoped]
+	Vouching    Vouching     // how a token of the role proxy describes people
 	Hosts       []string     // accepted host names in addition to those of members; see [auth.CheckHost]
 	CORSOrigins []string     // allowed origins of web pages; "*" is all, if there are tokens; none: only the API's own origin
 	MaxBody     int64        // bytes; 0 is 1 MiB
@@ -49,6 +50,8 @@ type Options struct {
 	Withheld []string // names of the agent's variables that jobs do not inherit
 
 	NoCluster error // why the member is not part of a cluster, returned by most operations; nil: it is part of one
+
+	Network network.Network // on which the issuers of pipelines are reached; nil: the system's
 
 	Metrics     http.Handler // nil: none
 	OpenMetrics bool         // serve metrics without a token
@@ -75,13 +78,15 @@ type API struct {
 	planner  *plan.Planner
 	reporter *status.Reporter
 	digests  *digest.Feed
+	idTokens *idtoken.Verifier
 
 	// Limits on concurrent work.
 	rates      *rates
+	exchanges  *rates
 	shares     shares
-	requests   *semaphore.Weighted
-	longLists  *semaphore.Weighted
-	testRuns   *semaphore.Weighted
+	requests   *pool
+	longLists  *pool
+	testRuns   *pool
 	rehearsals rehearsals
 
 	document func() ([]byte, error) // the OpenAPI document, created on first use
@@ -99,16 +104,17 @@ func New(b Backend, o Options) *API {
 	a := &API{
 		Gate: newGate(b, o), backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(),
 		rates: newRates(o.Rate, 2*o.Rate), shares: shares{open: map[string]int{}}, rehearsals: newRehearsals(),
-		requests: semaphore.NewWeighted(maxRequests), longLists: semaphore.NewWeighted(maxLists), testRuns: semaphore.NewWeighted(maxTestRuns),
+		requests: newPool(maxRequests), longLists: newPool(maxLists), testRuns: newPool(maxTestRuns),
 		document: sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
 	}
 	a.gateway = gateway.New(b, gateway.Options{Vault: o.Vault, RightsChanged: a.Gate.known.forget})
 	a.Gate.gateway = a.gateway
 	variables := withheld.New(a.self, o.Withheld, peers{b}.withheld)
 	a.agenda = agenda.New()
-	a.planner = plan.New(plan.Options{Agenda: a.agenda, Withheld: variables, MaxYAML: o.MaxBody, CheckReceivers: checkReceivers})
+	a.planner = plan.New(plan.Options{Agenda: a.agenda, Withheld: variables, MaxYAML: o.MaxBody, Members: peers{b}.members, CheckReceivers: checkReceivers})
 	a.reporter = status.New(b, peers{b}, variables)
 	a.digests = digest.New(b, digestEvent)
+	a.idTokens, a.exchanges = idtoken.NewVerifier(cmp.Or(o.Network, network.System())), newRates(exchangesPerSecond, exchangeBurst)
 	a.SetPages(o.Pages)
 	for _, op := range operations {
 		if op.id == "metrics" && o.OpenMetrics {
@@ -129,11 +135,12 @@ func checkReceivers(lines []string) error {
 // SetPages enables or disables the web interface. It may be called while requests are served.
 func (a *API) SetPages(enabled bool) { a.pages.Store(enabled) }
 
-// Measure reports the metrics of calendars, pauses and resources: see [status.Measure].
-func (a *API) Measure(set func(name, help string, counter bool, value float64, labels ...string)) {
+// Measure reports the metrics of calendars, pauses and resources, and of at most jobs jobs that need attention.
+func (a *API) Measure(jobs int, set func(name, help string, counter bool, value float64, labels ...string)) {
 	ctx, cancel := context.WithTimeout(context.Background(), peerTimeout)
 	defer cancel()
 	status.Measure(a.gateway.AsMember(ctx), set)
+	a.reporter.MeasureAttention(a.gateway.AsMember(ctx), jobs, set)
 }
 
 func (a *API) isLeader() bool { return a.backend.Leader() == a.self }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -97,16 +98,56 @@ func (c *call) logSession(action string) {
 
 // logAudit writes a line regardless of the log level.
 func (c *call) logAudit(when string, more ...slog.Attr) {
+	scope := ""
+	if wrote := c.wroteIn.Load(); wrote != nil && when == "after" {
+		scope = *wrote
+	}
+	c.logAuditIn(scope, when, more...)
+}
+
+// logAuditIn is logAudit for an action in a scope. Without one, it names the caller's if there is only one.
+func (c *call) logAuditIn(scope, when string, more ...slog.Attr) {
 	line := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
+	if own := c.who.Rights.Where(orrery.RolePing); scope == "" && len(own) == 1 && own[0] != orrery.AllScopes {
+		scope = own[0]
+	}
 	attrs := append([]slog.Attr{
 		slog.String("who", c.who.Name),
 		slog.String("from", cmp.Or(c.proxiedFrom(), c.r.RemoteAddr)),
 		slog.String("way", c.who.Way),
+		slog.String("scope", scope),
+		slog.String("role", c.who.roleIn(scope)),
+		slog.Any("groups", c.who.grantingGroups()),
 		slog.String("method", c.r.Method),
 		slog.String("path", c.r.URL.Path),
 		slog.String("request_id", c.params.Key),
 		slog.String("when", when),
 	}, more...)
+	if c.who.Person != "" {
+		attrs = append(attrs, slog.String("person", c.who.Person))
+	}
 	line.AddAttrs(slog.Attr{Key: "audit", Value: slog.GroupValue(attrs...)})
 	_ = c.api.log.Handler().Handle(context.WithoutCancel(c.r.Context()), line) // there is nowhere to report a logging error
+}
+
+// roleIn returns the name of the caller's role in a scope, or "" if it has none there.
+func (who caller) roleIn(scope string) string {
+	if role := max(who.Rights[scope], who.Rights[orrery.AllScopes]); role != 0 {
+		return role.String()
+	}
+	return ""
+}
+
+// maxLoggedGroups keeps a line within the size that receivers accept.
+const maxLoggedGroups = 20
+
+// grantingGroups returns the first groups that give a person roles. A provider may name hundreds of others.
+func (who caller) grantingGroups() []string {
+	groups := []string{}
+	for _, grant := range who.grants {
+		if group := grant.GetGroup(); group != "" && !slices.Contains(groups, group) && len(groups) < maxLoggedGroups {
+			groups = append(groups, group)
+		}
+	}
+	return groups
 }

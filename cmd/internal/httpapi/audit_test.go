@@ -212,12 +212,12 @@ func (w *world) restore(name, token string) {
 func TestEveryChangeIsAudited(t *testing.T) {
 	byChange := map[string]bool{ // these change the state, which records the row
 		"putConfig": true, "restoreJobs": true, "applyJobs": true, "createJob": true, "patchJob": true, "replaceJob": true, "deleteJob": true,
-		"moveJobs": true, "runJob": true, "runJobToo": true, "bulk": true, "toggleJob": true, "enableJob": true, "disableJob": true, "clearHistory": true, "rerunEarly": true, "cancelExecution": true,
+		"moveJobs": true, "runJob": true, "runJobToo": true, "bulk": true, "toggleJob": true, "enableJob": true, "disableJob": true, "clearHistory": true, "rerunEarly": true, "detachJob": true, "acknowledgeJob": true, "unacknowledgeJob": true, "cancelExecution": true,
 		"pause": true, "unpause": true, "pauseSchedule": true, "resumeSchedule": true, "setSecret": true, "removeSecret": true,
 		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true, "pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
-		"putResource": true, "deleteResource": true, "cancelBooking": true, "releaseExecution": true, "retryExecution": true, "markDone": true,
+		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true, "releaseExecution": true, "retryExecution": true, "markDone": true,
 		"putScope": true, "deleteScope": true, "createToken": true, "revokeToken": true, "revokeTokens": true,
-		"book": true, // the booking has its author instead
+		"book": true,
 	}
 	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "listDropped": true, "listTokens": true, "recording": true, "planRestore": true} // privileged, but read-only
 	for id, noted := range httpapi.AuditActions() {

@@ -348,8 +348,8 @@ func (f *first) Write(b []byte) (int, error) {
 // An operation that is public is listed here, and one that changes something needs more than the role read.
 func TestEachOperationNeedsARole(t *testing.T) {
 	open := []string{"POST /v1/session", "DELETE /v1/session", "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /openapi.json", "GET /ui/",
-		"GET /v1/login", "POST /v1/login", "GET /v1/callback"}
-	reads := []string{"POST /v1/jobs:plan", "POST /v1/rehearsal", "POST /v1/session", "DELETE /v1/session", "POST /v1/login"}
+		"GET /definitions.schema.json", "GET /v1/login", "POST /v1/login", "GET /v1/callback", "POST /v1/tokens:exchange"}
+	reads := []string{"POST /v1/jobs:plan", "POST /v1/calendars:convert", "POST /v1/rehearsal", "POST /v1/session", "DELETE /v1/session", "POST /v1/login", "POST /v1/tokens:exchange"}
 	for _, op := range httpapi.Operations() {
 		name := op.Method + " " + op.Path
 		if strings.HasPrefix(op.Path, "/ping/") {

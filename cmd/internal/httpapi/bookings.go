@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -28,6 +29,15 @@ var bookingRoutes = []operation{{
 	handler:  withParams(listBookings),
 }, {
 	method:   "GET",
+	path:     "/v1/bookings",
+	id:       "searchBookings",
+	summary:  "find bookings of any job by their key, in any state",
+	needs:    readScope,
+	common:   prettyRead,
+	response: typeOf[[]api.Booking](),
+	handler:  withParams(searchBookings),
+}, {
+	method:   "GET",
 	path:     "/v1/jobs/{job}/bookings/{key}",
 	id:       "getBooking",
 	summary:  "get a booking, until a week after its run",
@@ -44,6 +54,16 @@ var bookingRoutes = []operation{{
 	common:   prettyWrite,
 	response: typeOf[api.Booking](),
 	handler:  plain(cancelBooking),
+}, {
+	method:   "POST",
+	path:     "/v1/jobs/{job}/bookings/{key}/retry",
+	id:       "retryBooking",
+	summary:  "run a booking again that did not succeed, even if its execution has left the history, with the values to change in the body",
+	needs:    runScope,
+	common:   prettyWrite,
+	body:     bodyValues,
+	response: typeOf[[]api.Execution](),
+	handler:  plain(retryBooking),
 }}
 
 type bookParams struct {
@@ -60,14 +80,27 @@ func book(c *call, q bookParams) error {
 type listBookingsParams struct {
 	Limit    int      `query:"limit" default:"100" max:"500" doc:"number of bookings; default 100, at most 500"`
 	Done     bool     `query:"done" doc:"those that have ended, instead of those that wait"`
+	Failed   bool     `query:"failed" doc:"those whose last run has failed or was lost, instead of those that wait"`
 	After    api.Time `query:"after" doc:"for the next page: at of the last booking"`
 	AfterKey string   `query:"after_key" doc:"with after: key of the last booking"`
 }
 
 func listBookings(c *call, q listBookingsParams) error {
 	return c.replyList(runs.Bookings(c.client(), &orrerypb.ListBookingsRequest{
-		Job: c.r.PathValue("job"), Done: q.Done, AfterNs: wire.Nanos(q.After.Time), AfterKey: q.AfterKey, Limit: uint64(q.Limit),
+		Job: c.r.PathValue("job"), Done: q.Done, Failed: q.Failed, AfterNs: wire.Nanos(q.After.Time), AfterKey: q.AfterKey, Limit: uint64(q.Limit),
 	}))
+}
+
+type searchBookingsParams struct {
+	Search string `query:"search" doc:"a key, or part of one in any case; required"`
+	Limit  int    `query:"limit" default:"100" max:"500" doc:"number of bookings; default 100, at most 500"`
+}
+
+func searchBookings(c *call, q searchBookingsParams) error {
+	if q.Search == "" {
+		return orrery.Invalidf("search: missing: expected a key or part of one; /v1/jobs/{job}/bookings lists those of a job")
+	}
+	return c.replyList(runs.SearchBookings(c.client(), q.Search, q.Limit))
 }
 
 func getBooking(c *call) error {
@@ -76,4 +109,12 @@ func getBooking(c *call) error {
 
 func cancelBooking(c *call) error {
 	return c.reply(runs.CancelBooking(c.client(), c.r.PathValue("job"), c.r.PathValue("key")))
+}
+
+func retryBooking(c *call) error {
+	values, err := c.values()
+	if err != nil {
+		return err
+	}
+	return c.replyRepair(runs.RetryBooking(c.client(), c.r.PathValue("job"), c.r.PathValue("key"), values))
 }

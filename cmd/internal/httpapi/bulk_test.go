@@ -118,7 +118,7 @@ func TestBulkRejectsAmbiguousRequests(t *testing.T) {
 		{"run", `{"action":"run","jobs":["a"]}`, 200, "not_found"},
 		{"run", `{"action":"delete","jobs":["a"]}`, http.StatusForbidden, "needs the role write"},
 		{"read", `{"action":"run","jobs":["a"]}`, http.StatusForbidden, "needs the role"},
-		{"write", `{"action":"stop","jobs":["a"]}`, 400, "expected run, enable, disable or delete"},
+		{"write", `{"action":"stop","jobs":["a"]}`, 400, "expected run, retry, enable, disable or delete"},
 		{"write", `{"action":"run"}`, 400, "jobs: missing"},
 		{"write", `{"action":"run","jobs":["a","a"]}`, 400, "each job once"},
 		{"write", `{"action":"run","jobs":[` + names + `]}`, 400, "10001 jobs: expected at most 10000"},

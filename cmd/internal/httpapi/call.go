@@ -40,6 +40,8 @@ type call struct {
 	who      caller
 	delivery *delivery // set if the caller has the key of the job instead of a token
 
+	wroteIn atomic.Pointer[string] // the scope of its latest write; nil: it has made none
+
 	query  url.Values
 	params commonParams
 
@@ -107,7 +109,8 @@ func (l listener) Writing(action, target string) {
 }
 
 // Wrote logs the result of one of a list's changes. For other requests, logAfter covers it.
-func (l listener) Wrote(action, target string, err error) {
+func (l listener) Wrote(action, target, scope string, err error) {
+	l.c.wroteIn.Store(&scope)
 	if body := l.c.op.body; body != bodyJobs && body != bodyFile {
 		return
 	}
@@ -115,7 +118,7 @@ func (l listener) Wrote(action, target string, err error) {
 	if err != nil {
 		failed = err.Error()
 	}
-	l.c.logAudit("after", slog.String("action", action), slog.String("on", target), slog.String("error", failed))
+	l.c.logAuditIn(scope, "after", slog.String("action", action), slog.String("on", target), slog.String("error", failed))
 }
 
 // extendDeadline sets the deadlines of a long request to d from now. It may be called repeatedly.

@@ -20,6 +20,7 @@ type caller struct {
 	proxy  bool              // it may vouch for people
 
 	token   auth.Hash // zero if it presented none
+	voucher auth.Hash // the token of its proxy, if that is one of the configuration
 	expires time.Time // of a token or login of the state
 	until   time.Time // expiry of the session cookie; zero: authenticated otherwise
 }
@@ -52,13 +53,17 @@ type callerHeader struct {
 	Groups []string
 	Rights orrery.Rights
 	Within string
+	Person string
+	Proxy  uint64
+
+	Pipelines []string
 }
 
 type callerKey struct{}
 
 // describeCaller describes the caller in a request to another member.
 func describeCaller(h http.Header, who gateway.Caller) {
-	text, _ := json.Marshal(callerHeader{who.Way, who.ID, who.Groups, who.Rights, who.Within}) // strings and numbers never fail
+	text, _ := json.Marshal(callerHeader{who.Way, who.ID, who.Groups, who.Rights, who.Within, who.Person, who.Proxy, who.Pipelines}) // strings and numbers never fail
 	h.Set(headerCaller, string(text))
 	h.Set(headerWho, who.Name)
 	h.Set(headerScope, who.Rights[orrery.AllScopes].String())
@@ -71,5 +76,8 @@ func forwardedCaller(h http.Header) caller {
 		role, _ := orrery.ParseRole(h.Get(headerScope)) // none if invalid
 		sent = callerHeader{Way: store.WayConfiguration, Rights: gateway.Everywhere(role)}
 	}
-	return caller{Caller: gateway.Caller{Name: h.Get(headerWho), Way: sent.Way, ID: sent.ID, Groups: sent.Groups, Rights: sent.Rights, Within: sent.Within, Forwarded: true}}
+	return caller{Caller: gateway.Caller{
+		Name: h.Get(headerWho), Way: sent.Way, ID: sent.ID, Person: sent.Person, Groups: sent.Groups, Proxy: sent.Proxy,
+		Rights: sent.Rights, Within: sent.Within, Pipelines: sent.Pipelines, Forwarded: true,
+	}}
 }

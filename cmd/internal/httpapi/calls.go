@@ -2,8 +2,8 @@ package httpapi
 
 import (
 	"bytes"
+	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -24,16 +24,20 @@ const maxUnverified = 128
 
 // delivery is a call whose key was right.
 type delivery struct {
-	job  *orrerypb.JobView
-	body []byte
-	id   string // the same in each repetition; "": the sender has none
+	auth.Delivery
+	job *orrerypb.JobView
 }
 
 // identifyCaller is identify for the routes that also take the key of a job.
 func (g *Gate) identifyCaller(c *call) error {
 	password, ambient := presentedToken(c.r)
 	_, forwarded := c.r.Context().Value(callerKey{}).(caller)
-	mayHaveKey := auth.IsSigned(c.r.Header) || password != "" && !ambient
+	mayHaveKey := auth.HasProof(c.r.Header) || password != "" && !ambient
+	if password == "" && auth.MayBeProbe(c.r.Header) {
+		if err := g.readProbe(c); err != nil || c.delivery != nil {
+			return err
+		}
+	}
 	if !mayHaveKey || forwarded || g.noCluster || g.isToken(c, password) {
 		return g.identify(c)
 	}
@@ -61,8 +65,28 @@ func (g *Gate) identifyCaller(c *call) error {
 	return nil
 }
 
+// maxProbe is the most bytes in the body of a probe, which has a few dozen.
+const maxProbe = 1 << 10
+
+// readProbe sets the call's delivery if its sender only tries the address. The reply is the same for any job, so that it
+// reveals none.
+func (g *Gate) readProbe(c *call) error {
+	if c.r.ContentLength < 0 || c.r.ContentLength > maxProbe {
+		return nil
+	}
+	body, err := c.rawBody()
+	if c.r.Body = io.NopCloser(bytes.NewReader(body)); err == nil && (auth.Call{Header: c.r.Header, Body: body}).IsProbe() {
+		c.delivery = &delivery{Delivery: auth.Delivery{Test: true, Reply: []byte{}}}
+		c.who = withRole("", store.WayKey, orrery.RoleRun)
+	}
+	return err
+}
+
 // isToken reports whether a password is a token. Only one that looks like a token is worth asking the leader.
 func (g *Gate) isToken(c *call, password string) bool {
+	if _, ok := g.sessions.openPass(password); ok {
+		return true
+	}
 	hash := auth.HashToken(password)
 	if _, ok := auth.Match(*g.tokens.Load(), hash); ok || password == "" || g.isOpen() {
 		return ok
@@ -97,9 +121,9 @@ func (g *Gate) verifyCall(c *call, job *orrerypb.JobView, secrets []string, pass
 			g.log.Error("cannot verify a call", "job", job.GetState().GetName(), "error", err)
 			return errCannotVerify
 		}
-		if id, ok := auth.Verify(key, c.r.Header, password, body, time.Now()); ok {
-			c.delivery = &delivery{job, body, id}
-			c.who = withRole("call:"+secret.GetName(), store.WayKey, orrery.RoleRun)
+		if d, ok := (auth.Call{Header: c.r.Header, Password: password, Body: body, Now: time.Now()}).Verify(key); ok {
+			c.delivery = &delivery{d, job}
+			c.who = withRole(api.CallerName(secret.GetName()), store.WayKey, orrery.RoleRun)
 		}
 	}
 	return nil
@@ -107,18 +131,18 @@ func (g *Gate) verifyCall(c *call, job *orrerypb.JobView, secrets []string, pass
 
 // bookCall books the run of a verified call.
 func bookCall(c *call) error {
-	if c.r.Header.Get("X-GitHub-Event") == "ping" { // sent when the webhook is created
-		return c.json(http.StatusAccepted, api.Accepted{})
+	d, accepted := c.delivery, api.Accepted{}
+	if !d.Test {
+		c.params.idempotent = idempotent{} // the booking's key makes it happen once
+		execution, err := runs.BookCall(c.client(), runs.Call{Job: d.job, ID: d.ID, Body: d.Body, Fixed: auth.HasProof(c.r.Header)})
+		if err != nil {
+			return err
+		}
+		accepted.Execution = api.FormatID(execution)
 	}
-	body := c.delivery.body
-	if auth.IsFromGitHub(c.r.Header) && bytes.HasPrefix(body, []byte("payload=")) { // GitHub's default content type
-		form, _ := url.ParseQuery(string(body))
-		body = []byte(form.Get("payload"))
+	if d.Reply != nil {
+		c.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		return c.send(http.StatusOK, d.Reply)
 	}
-	c.params.idempotent = idempotent{} // the booking's key makes it happen once
-	execution, err := runs.BookCall(c.client(), c.delivery.job, c.delivery.id, body)
-	if err != nil {
-		return err
-	}
-	return c.json(http.StatusAccepted, api.Accepted{Execution: api.FormatID(execution)})
+	return c.json(http.StatusAccepted, accepted)
 }

@@ -109,3 +109,44 @@ func TestTheRunsOfAChainFormAGrid(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs/nobody/chain/runs", "").want(404, "")
 	w.a.ask("GET", "/v1/jobs/load/chain/runs?limit=51", "").want(400, "limit")
 }
+
+// Jobs that wait_for links share a date, not a root. The latest outcome for a date counts, as it does for wait_for.
+func TestJobsThatWaitFormAGridOfDates(t *testing.T) {
+	w := newWorld(t)
+	run := func(name, date, want string) {
+		t.Helper()
+		w.a.ask("POST", "/v1/jobs/"+name+"/run?wait=1m&date="+date, "")
+		eventually(t, want, func() bool { return gridOf(w, "/v1/jobs/report/chain/runs") == want })
+	}
+	w.a.ask("POST", "/v1/jobs", job("rates", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("report", "true", `"schedule":"0 0 0 1 1 * 2100"`, `"wait_for":[{"job":"rates"}]`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("mail", "true", `"schedule":""`, `"parent_job":"report"`)).want(201, "")
+	run("rates", "2024-03-02", "rates0 s, report1 -, mail2 -")
+	run("report", "2024-03-02", "rates0 s, report1 s, mail2 s")
+	w.a.ask("POST", "/v1/jobs", job("rates", "false")).want(201, "")
+	run("rates", "2024-03-01", "rates0 fs, report1 -s, mail2 -s") // by date, not by when it ran
+	w.a.ask("POST", "/v1/jobs", job("rates", "true")).want(201, "")
+	run("rates", "2024-03-01", "rates0 ss, report1 -s, mail2 -s")
+
+	grid := as[api.ChainRuns](w.b.ask("GET", "/v1/jobs/report/chain/runs", "").want(200, `"by_date":true`))
+	if first := grid.Runs[1]; grid.Runs[0].Date != "2024-03-02" || first.Date != "2024-03-01" || first.Executions["rates"].Earlier != 1 {
+		t.Errorf("the runs are %+v", grid.Runs)
+	}
+}
+
+func TestTheGridShowsTheRepairOfAFailure(t *testing.T) {
+	w := newWorld(t)
+	child := func(command string) {
+		w.a.ask("POST", "/v1/jobs", job("load", command, `"schedule":""`, `"parent_job":"fetch"`)).want(201, "")
+	}
+	is := func(want string) {
+		eventually(t, want, func() bool { return gridOf(w, "/v1/jobs/load/chain/runs") == want })
+	}
+	w.a.ask("POST", "/v1/jobs", job("fetch", "true")).want(201, "")
+	child("false")
+	w.a.ask("POST", "/v1/jobs/fetch/run", "")
+	is("fetch0 s, load1 f")
+	child("true")
+	w.a.ask("POST", "/v1/executions/2/retry", "").want(200, "")
+	is("fetch0 s, load1 s")
+}

@@ -261,7 +261,7 @@ func TestTokens(t *testing.T) {
 	if r := w.a.ask("GET", "/v1/jobs", "").want(401, "no token"); r.header.Get("WWW-Authenticate") != "Bearer" {
 		t.Errorf("%v", r.header)
 	}
-	for _, open := range []string{"/health", "/health/live", "/openapi.json"} {
+	for _, open := range []string{"/health", "/health/live", "/openapi.json", "/definitions.schema.json"} {
 		w.a.ask("GET", open, "").want(200, "")
 	}
 	w.a.ask("GET", "/metrics", "").want(401, "")

@@ -207,18 +207,24 @@ func (waiting) Standing() gateway.Standing {
 }
 
 func (waiting) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	now := time.Now().UnixNano()
 	switch {
+	case r.GetGetJob().GetName() == "render":
+		return &orrerypb.Response{Jobs: []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Tags: map[string]string{"gpu": "yes"}}}}}}, nil
 	case r.GetGetJob() != nil:
-		return &orrerypb.Response{Answer: &orrerypb.Answer{}, Jobs: []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Tags: map[string]string{"gpu": "yes"}}}}}}, nil
-	case r.GetListExecutions() == nil || !r.GetListExecutions().GetAscending(): // the oldest wait longest
-		return &orrerypb.Response{}, nil
+		return &orrerypb.Response{Jobs: []*orrerypb.JobView{{}}}, nil
+	case r.GetGetExecution() != nil:
+		id := r.GetGetExecution().GetId()
+		return &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Id: id, Ready: id == 9}}}, nil
+	case r.GetAttention() != nil:
+		return &orrerypb.Response{Concerns: []*orrerypb.Concern{
+			{Job: "long", Kind: "waiting", Execution: 7, SinceNs: now - int64(3*time.Hour+time.Second), AtNs: r.GetAttention().GetNowNs()},
+			{Job: "render", Kind: "waiting", Execution: 9, SinceNs: now - int64(2*time.Hour+time.Second), AtNs: r.GetAttention().GetNowNs()},
+		}}, nil
+	case r.GetListExecutions() != nil:
+		return &orrerypb.Response{Total: 2}, nil
 	}
-	now := time.Now()
-	return &orrerypb.Response{Total: 2, Executions: []*orrerypb.ExecutionRecord{
-		{Id: 7, JobName: "long", CreatedNs: now.Add(-3 * time.Hour).UnixNano()},
-		{Id: 8, JobName: "new", CreatedNs: now.UnixNano()},
-		{Id: 9, JobName: "render", Ready: true, CreatedNs: now.Add(-2 * time.Hour).UnixNano()},
-	}}, nil
+	return &orrerypb.Response{}, nil
 }
 
 func TestStatusWithoutALeader(t *testing.T) {

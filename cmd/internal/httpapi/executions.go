@@ -85,11 +85,12 @@ type executionListParams struct {
 	Skipped *bool  `query:"skipped" doc:"include skipped executions; the default for the list of all jobs, with state, and for clients that accept application/problem+json"`
 	Waiting *bool  `query:"waiting" doc:"include executions that have not started or were cancelled before they did; same default"`
 	createdParams
-	Limit       *int      `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason and cause. The header X-Orrery-More has the value of before for the next page"`
+	Limit       *int      `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason, cause and search. The header X-Orrery-More has the value of before for the next page"`
 	Before      int       `query:"before" doc:"only executions older than this one"`
 	Member      string    `query:"member" doc:"only executions with an attempt on this member"`
 	Reasons     commaList `query:"reason" doc:"only executions that ended for one of these comma-separated reasons"`
 	Causes      commaList `query:"cause" doc:"only executions with one of these comma-separated causes: $causes"`
+	Search      string    `query:"search" doc:"only executions with this text in a parameter (as name=value), the key of their booking, or who started them; ignores case"`
 	OutputLimit int       `query:"output_size_limit" default:"2147483647" max:"2147483647" doc:"maximum bytes of output"`
 	listParams
 }
@@ -117,6 +118,9 @@ func listExecutions(c *call, job string, q executionListParams) error {
 	if q.Limit != nil {
 		return searchExecutions(c, filter, q)
 	}
+	if q.Search != "" {
+		return orrery.Invalidf("search: expected limit too, such as limit=20")
+	}
 	all, total, err := runs.List(c.client(), runs.Page{Filter: filter, Range: q.page(), State: q.State, Sort: q.Sort, Ascending: !q.descending("DESC")})
 	fillOutputs(c, all, q.OutputLimit)
 	return c.replyList(all, total, err)
@@ -130,7 +134,7 @@ func searchExecutions(c *call, filter runs.Filter, q executionListParams) error 
 	var states commaList
 	_ = states.UnmarshalText([]byte(q.State)) // never fails
 	all, more, err := runs.Search(c.client(), runs.Query{
-		Filter: filter, Limit: *q.Limit, Before: uint64(q.Before), Member: q.Member, States: states, Causes: q.Causes, Reasons: q.Reasons,
+		Filter: filter, Limit: *q.Limit, Before: uint64(q.Before), Member: q.Member, Text: q.Search, States: states, Causes: q.Causes, Reasons: q.Reasons,
 	})
 	if more != 0 {
 		c.w.Header().Set(headerMore, strconv.FormatUint(more, 10))

@@ -94,5 +94,10 @@ func Answering(h http.HandlerFunc) http.Handler {
 // CreateLogin stores a login, as after a person has authenticated.
 func (a *API) CreateLogin(token, person string, groups []string, until time.Time) error {
 	hash := auth.HashToken(token)
-	return a.gateway.AsMember(context.Background()).CreateLogin(hash[:], person, groups, until)
+	return a.gateway.AsMember(context.Background()).CreateLogin(hash[:], gateway.Caller{Name: person, Groups: groups}, until)
+}
+
+// ExpiredPass returns an exchanged token whose time is over.
+func (a *API) ExpiredPass() string {
+	return a.Gate.sessions.sealPass(pass{Name: "old", Expires: time.Now()})
 }

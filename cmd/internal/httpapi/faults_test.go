@@ -92,6 +92,7 @@ var asks = map[string]struct{ path, body string }{
 
 	"PUT /v1/calendars/{name}": {"", "dates: 12-25"}, "PUT /v1/pauses/{name}": {"", "jobs: x"}, "POST /v1/jobs/{job}/pause": {"/v1/jobs/a/pause?until=1h", ""},
 	"PUT /v1/resources/{name}": {"", "capacity: 2"}, "POST /v1/jobs/{job}/bookings": {"/v1/jobs/a/bookings?key=k&at=2150-01-01", ""},
+	"GET /v1/bookings":   {"/v1/bookings?search=k", ""},
 	"POST /v1/backfills": {"", `{"jobs":["a"],"from":"2021-03-01","to":"2021-03-01"}`},
 }
 

@@ -24,12 +24,19 @@ func forward(c *call, member, why string) error {
 			r.Out.Host = "member"
 			r.Out.Header.Del("Authorization") // only for this member
 			r.Out.Header.Del("Cookie")
+			r.Out.Header.Del(headerIDToken)
+			r.Out.Header.Del(headerGroups)
 			addCaller(r.Out.Header, c.client())
 		},
-		Transport:      c.api.backend.RoundTripper(member),
-		FlushInterval:  -1, // send events immediately
-		ModifyResponse: func(r *http.Response) error { removeOwnHeaders(r.Header); return nil },
-		ErrorHandler:   func(_ http.ResponseWriter, _ *http.Request, err error) { failed = err },
+		Transport:     c.api.backend.RoundTripper(member),
+		FlushInterval: -1, // send events immediately
+		ModifyResponse: func(r *http.Response) error {
+			if removeOwnHeaders(r.Header); r.Header.Get("Cache-Control") == "no-store" { // stricter than what the gate has set
+				c.w.Header().Del("Cache-Control")
+			}
+			return nil
+		},
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { failed = err },
 	}
 	proxy.ServeHTTP(slowWriter{c.w, c}, c.r)
 	if failed == nil {

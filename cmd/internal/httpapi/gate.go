@@ -34,6 +34,7 @@ type Gate struct {
 	known    knownTokens                  // of the state
 	scoped   atomic.Bool
 	logins   atomic.Pointer[logins] // nil: there is no identity provider
+	vouching Vouching
 	sessions sessions
 	active   activeCalls
 
@@ -50,7 +51,7 @@ type Gate struct {
 // newGate returns a gate that lacks only its gateway.
 func newGate(b Backend, o Options) *Gate {
 	g := &Gate{
-		backend: b, vault: o.Vault, log: o.Log, noCluster: o.NoCluster != nil,
+		backend: b, vault: o.Vault, log: o.Log, noCluster: o.NoCluster != nil, vouching: o.Vouching,
 		known: knownTokens{used: map[uint64]bool{}}, sessions: newSessions(o.Key), active: activeCalls{calls: map[*call]context.CancelFunc{}},
 		guesses: newGuesses(), unverified: semaphore.NewWeighted(maxUnverified),
 		origins: o.CORSOrigins, crossOrigin: http.NewCrossOriginProtection(), hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
@@ -144,8 +145,11 @@ func (g *Gate) authenticate(c *call) (who caller, err error) {
 	return who, err
 }
 
-// findToken returns the caller that has a token of the configuration or of the state, or a login.
+// findToken returns the caller that has a token of the configuration or of the state, a login, or a pass.
 func (g *Gate) findToken(c *call, presented string) (caller, error) {
+	if p, ok := g.sessions.openPass(presented); ok {
+		return g.holderOf(c, p)
+	}
 	hash := auth.HashToken(presented)
 	if err := g.guesses.wait(c, hash); err != nil {
 		return caller{}, err

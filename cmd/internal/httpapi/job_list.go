@@ -34,15 +34,15 @@ type jobFilter struct {
 	Owner    string            `query:"owner"`
 	Executor string            `query:"executor"`
 	Running  bool              `query:"running" doc:"only jobs with a running execution"`
-	Status   string            `query:"status" values:"success,failed,partially_failed,cancelled,untriggered,unplaced,early" doc:"outcome of the last execution; early: it ran before its due time within the last day; unplaced: no member was found for the latest due time"`
+	Status   string            `query:"status" values:"success,failed,partially_failed,cancelled,untriggered,unplaced,early,attention,acknowledged" doc:"outcome of the last execution; attention: it needs attention; acknowledged: it did, and somebody has acknowledged that; early: it ran before its due time within the last day; unplaced: no member was found for the latest due time"`
 	Disabled string            `query:"disabled" enum:"true,false"`
 	Metadata map[string]string `query:"metadata" doc:"required value of this metadata key"`
 	Labels   map[string]string `query:"labels" doc:"required value of this label"`
 }
 
-func (f jobFilter) request(c *gateway.Client) (*orrerypb.ListJobsRequest, error) {
-	req := &orrerypb.ListJobsRequest{
-		Query: f.Name, Metadata: f.Metadata, Labels: f.Labels, Search: strings.TrimSpace(f.Search), Masked: !c.SeesAllSecrets(),
+func (f jobFilter) request(c *call) (req *orrerypb.ListJobsRequest, err error) {
+	req = &orrerypb.ListJobsRequest{
+		Query: f.Name, Metadata: f.Metadata, Labels: f.Labels, Search: strings.TrimSpace(f.Search), Masked: !c.client().SeesAllSecrets(),
 		Owner: f.Owner, Executor: f.Executor, Running: f.Running, Status: f.Status,
 		Disabled: map[string]uint32{"true": gateway.OnlyDisabled, "false": gateway.OnlyEnabled}[f.Disabled],
 	}
@@ -53,7 +53,11 @@ func (f jobFilter) request(c *gateway.Client) (*orrerypb.ListJobsRequest, error)
 			}
 		}
 	}
-	return req, nil
+	if acknowledged := f.Status == "acknowledged"; acknowledged || f.Status == "attention" {
+		req.Status = "attention"
+		req.Attention, err = c.jobsNeedingAttention(acknowledged)
+	}
+	return req, err
 }
 
 // parseJobFilter parses a filter that is written as a query. Unlike a list, it rejects unknown parameters.
@@ -78,7 +82,8 @@ func parseJobFilter(text string) (f jobFilter, err error) {
 type jobListParams struct {
 	jobFilter
 	fieldsParams
-	Sort string `query:"_sort" values:"id,name,displayname,display_name,schedule,owner,success_count,error_count,last_success,last_error,last_run,next"`
+	Description string `query:"description" doc:"part of the description, ignoring case"`
+	Sort        string `query:"_sort" values:"id,name,displayname,display_name,schedule,owner,success_count,error_count,last_success,last_error,last_run,next"`
 	listParams
 }
 
@@ -87,10 +92,11 @@ var dkronSortFields = map[string]string{"id": "name", "displayname": "display_na
 
 func listJobs(c *call, q jobListParams) error {
 	client := c.client()
-	req, err := q.request(client)
+	req, err := q.request(c)
 	if err != nil {
 		return err
 	}
+	req.Description = strings.TrimSpace(q.Description)
 	req.Sort, req.Descending = cmp.Or(dkronSortFields[q.Sort], q.Sort), q.descending("ASC")
 	var texts listEncoder
 	defer texts.work.Wait() // also after an error: nothing outlives the request
@@ -98,7 +104,7 @@ func listJobs(c *call, q jobListParams) error {
 	if q.Fields != nil { // some fields need the runs, which are read once all jobs are known
 		read = nil
 	}
-	if texts.encode, err = jobEncoder(client, q.Fields, nil); err != nil { // invalid fields
+	if texts.encode, err = jobEncoder(c, client, q.Fields, nil); err != nil { // invalid fields
 		return err
 	}
 	views, total, err := client.Jobs(req, q.page(), read)
@@ -106,7 +112,7 @@ func listJobs(c *call, q jobListParams) error {
 		return err
 	}
 	if read == nil {
-		if texts.encode, err = jobEncoder(client, q.Fields, views); err != nil {
+		if texts.encode, err = jobEncoder(c, client, q.Fields, views); err != nil {
 			return err
 		}
 	}

@@ -83,6 +83,15 @@ var jobWriteRoutes = []operation{{
 	handler:  plain(disableJob),
 }, {
 	method:   "DELETE",
+	path:     "/v1/jobs/{job}/dependents",
+	id:       "detachJob",
+	summary:  "end the dependencies of other scopes' jobs on a job, and disable those that rely on it",
+	needs:    writeScope,
+	common:   prettyWrite,
+	response: typeOf[api.Job](),
+	handler:  withParams(detachJob),
+}, {
+	method:   "DELETE",
 	path:     "/v1/jobs/{job}/executions",
 	id:       "clearHistory",
 	summary:  "delete the history of a job",
@@ -163,6 +172,19 @@ func deleteJob(c *call) error {
 		return inUse(err, view.GetDependents())
 	}
 	return httpError{err, http.StatusNotFound}
+}
+
+type detachParams struct {
+	Of string `query:"of" doc:"only the jobs of this scope"`
+}
+
+func detachJob(c *call, q detachParams) error {
+	name := c.r.PathValue("job")
+	done, err := c.client().Detach(name, q.Of)
+	if err != nil {
+		return err
+	}
+	return showWritten(c, http.StatusOK, done, orrery.Job{Name: name})
 }
 
 func toggleJob(c *call) error { return toggle(c, &orrerypb.ToggleRequest{Flip: true}) }

@@ -44,7 +44,7 @@ var jobRoutes = []operation{{
 }}
 
 type fieldsParams struct {
-	Fields *string `query:"fields" doc:"comma-separated fields to return: any field of a job, recent (latest runs), running and waiting (numbers of executions), failing (the current streak of failures) and command (what it runs, in one line)"`
+	Fields *string `query:"fields" doc:"comma-separated fields to return: any field of a job, recent (latest runs), running and waiting (numbers of executions), failing (the current streak of failures), attention (why it needs that) and command (what it runs, in one line)"`
 }
 
 func getJob(c *call, q fieldsParams) error {
@@ -52,7 +52,7 @@ func getJob(c *call, q fieldsParams) error {
 	if err != nil {
 		return err
 	}
-	encode, err := jobEncoder(c.client(), q.Fields, []*orrerypb.JobView{view})
+	encode, err := jobEncoder(c, c.client(), q.Fields, []*orrerypb.JobView{view})
 	if err != nil {
 		return err
 	}
@@ -95,17 +95,13 @@ func showJob(c *call, status int, v *orrerypb.JobView) error {
 }
 
 // jobEncoder returns a function that encodes any of views: completely or, if names is set, only those fields.
-func jobEncoder(c *gateway.Client, names *string, views []*orrerypb.JobView) (func(b []byte, v *orrerypb.JobView) []byte, error) {
+func jobEncoder(call *call, c *gateway.Client, names *string, views []*orrerypb.JobView) (func(b []byte, v *orrerypb.JobView) []byte, error) {
 	k, err := c.RecentCatalog()
 	if err != nil {
 		return nil, err
 	}
 	now := time.Now()
-	show := func(v *orrerypb.JobView) api.Job {
-		j := c.Show(v)
-		j.PausedBy = k.PausedBy(j, now)
-		return j
-	}
+	show := func(v *orrerypb.JobView) api.Job { return k.WithPause(c.Show(v), now) }
 	if names == nil {
 		return func(b []byte, v *orrerypb.JobView) []byte { j := show(v); return j.AppendJSON(b) }, nil
 	}
@@ -114,9 +110,13 @@ func jobEncoder(c *gateway.Client, names *string, views []*orrerypb.JobView) (fu
 		return nil, err
 	}
 	activity, err := runsFor(c, fields, views)
+	var attention map[string][]api.Attention
+	if err == nil && fields.Has("attention") {
+		attention, err = call.attentionOf(views)
+	}
 	return func(b []byte, v *orrerypb.JobView) []byte {
 		j, now := show(v), api.NowOf(v, activity[v.GetState().GetUid()])
-		if !c.SeesSecrets(gateway.ScopeOf(v)) {
+		if now.Attention = attention[j.Name]; !c.SeesSecrets(gateway.ScopeOf(v)) {
 			now = now.WithCommandOf(j)
 		}
 		return fields.Append(b, j, now)

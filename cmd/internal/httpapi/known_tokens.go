@@ -82,7 +82,7 @@ func (g *Gate) lookUp(ctx context.Context, hash auth.Hash, latest bool) (caller,
 		grants: grants, proxy: token.GetProxy(), token: hash, expires: wire.Time(token.GetExpiresNs()),
 	}
 	if token.GetScope() == "" {
-		who.Way = store.WayLogin
+		who.Way, who.Person = store.WayLogin, token.GetAuthor().GetPerson()
 	}
 	if !g.backend.Self().Server {
 		g.known.put(who, asked)
@@ -97,12 +97,4 @@ func (g *Gate) lookUp(ctx context.Context, hash auth.Hash, latest bool) (caller,
 func (g *Gate) noteUse(id uint64) {
 	_ = g.gateway.AsMember(context.Background()).NoteTokenUse(id)
 	time.AfterFunc(time.Minute, func() { g.known.markUsed(id, false) }) // the leader's day may begin later
-}
-
-// vouchedFor returns the caller for a person whom a proxy or a provider has authenticated.
-func (g *Gate) vouchedFor(ctx context.Context, person string, groups []string) (who caller, err error) {
-	who.Caller = gateway.Caller{Name: person, Way: store.WayProxy, Groups: groups}
-	who.grants, err = g.gateway.AsMember(ctx).GrantsOf(who.Caller)
-	who.Rights = wire.ToRights(who.grants)
-	return who, err
 }

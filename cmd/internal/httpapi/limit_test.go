@@ -114,7 +114,7 @@ func TestFullMembersRefuse(t *testing.T) {
 		return fmt.Sprint(w.Code, " ", w.Header().Get("Retry-After"), " ", w.Body)
 	}
 	for range maxLists {
-		a.longLists.TryAcquire(1)
+		a.longLists.take(anonymous)
 	}
 	if got := ask("POST", "/v1/jobs:plan", 2<<20); !strings.HasPrefix(got, "429 5 ") || !strings.Contains(got, "2 long lists of jobs are being processed") {
 		t.Error(got)
@@ -123,7 +123,7 @@ func TestFullMembersRefuse(t *testing.T) {
 		t.Errorf("without a Content-Length: %s", got)
 	}
 	for range maxRequests {
-		a.requests.TryAcquire(1)
+		a.requests.take(anonymous)
 	}
 	if got := ask("GET", "/v1/jobs", 0); !strings.HasPrefix(got, "429 5 ") || !strings.Contains(got, "a is already serving 4000 requests") {
 		t.Error(got)

@@ -41,23 +41,26 @@ type shares struct {
 	open map[string]int
 }
 
+// shareKey tells tokens apart, whose names are only unique in their scope.
+func shareKey(who caller) string { return who.team() + "/" + who.Name }
+
 // take reports whether a caller may open another request; if so, it must call give once. Anonymous callers cannot be told
 // apart, and have no limit.
 func (s *shares) take(who caller) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if who.Name != api.Anonymous && s.open[who.Name] >= maxShare {
+	if who.Name != api.Anonymous && s.open[shareKey(who)] >= maxShare {
 		return false
 	}
-	s.open[who.Name]++
+	s.open[shareKey(who)]++
 	return true
 }
 
 func (s *shares) give(who caller) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.open[who.Name]--; s.open[who.Name] == 0 {
-		delete(s.open, who.Name)
+	if s.open[shareKey(who)]--; s.open[shareKey(who)] == 0 {
+		delete(s.open, shareKey(who))
 	}
 }
 
@@ -70,13 +73,13 @@ func (c *call) overloaded(format string, args ...any) error {
 
 // acquireList must be called before reading a list of jobs, and end after it has been processed.
 func (c *call) acquireList() (end func(), err error) {
-	switch {
-	case 0 <= c.r.ContentLength && c.r.ContentLength <= c.api.opts.MaxBody:
+	if 0 <= c.r.ContentLength && c.r.ContentLength <= c.api.opts.MaxBody {
 		return func() {}, nil
-	case !c.api.longLists.TryAcquire(1):
-		return nil, c.overloaded("%d long lists of jobs are being processed, the maximum: retry soon", maxLists)
 	}
-	return func() { c.api.longLists.Release(1) }, nil
+	if end = c.api.longLists.take(c.who); end == nil {
+		return nil, c.overloaded("%d long lists of jobs are being processed, the maximum%s: retry soon", maxLists, c.who.ofPool())
+	}
+	return end, nil
 }
 
 // maxClients limits the number of tracked clients. An evicted client starts with a full allowance.

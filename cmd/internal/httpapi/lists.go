@@ -103,11 +103,11 @@ func planJobs(c *call, q planParams) error {
 	o := q.options()
 	o.Next, o.Latest = q.Next, c.op.needs.role > orrery.RoleRead
 	return withList(c, func(text plan.Text) error {
-		list, err := c.api.planner.ReadList(c.client(), text, o)
+		changes, err := c.api.planner.Plan(c.client(), text, o)
 		if err != nil {
 			return err
 		}
-		return showPlan(c, list.Changes, false)
+		return showPlan(c, changes, false)
 	})
 }
 
@@ -178,12 +178,12 @@ func changeJobs(c *call) error {
 	}
 	c.extendDeadline(listTimeout)
 	client := c.client()
-	return c.reply(plan.Bulk(client, request, func(text string) (*orrerypb.ListJobsRequest, error) {
+	return c.reply(plan.Bulk(client, request, c.api.reporter, func(text string) (*orrerypb.ListJobsRequest, error) {
 		filter, err := parseJobFilter(text)
 		if err != nil {
 			return nil, err
 		}
-		return filter.request(client)
+		return filter.request(c)
 	}))
 }
 

@@ -3,9 +3,11 @@ package httpapi
 import (
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,6 +62,9 @@ type logins struct {
 
 // SetProvider lets people log in at a provider, each for the given time. url is that of the API as browsers see it.
 func (g *Gate) SetProvider(p *login.Provider, url string, lasts time.Duration) {
+	if warning := p.Warning(); warning != "" {
+		g.log.Warn(warning)
+	}
 	g.logins.Store(&logins{p, strings.TrimRight(url, "/"), lasts, newRates(loginsPerSecond, loginBurst)})
 }
 
@@ -73,6 +78,9 @@ const (
 
 	// Anyone can make a member call the provider, so each address is limited. An office may share one.
 	loginsPerSecond, loginBurst = 5, 100
+
+	// maxGroupBytes leaves room for the rest of a login, which the state limits to 32 KiB.
+	maxGroupBytes = 30 << 10
 
 	refusalCookie = "orrery-refusal"
 )
@@ -173,32 +181,74 @@ func finishLogin(c *call, q callbackParams) error {
 // admitPerson stores a login for the person that the provider confirms, and makes it the caller. It returns the member's half
 // of the token. A browser has no other half, and needs none: its cookie names the hash.
 func admitPerson(c *call, l *logins, pending pendingLogin) (half string, err error) {
-	c.who.Way = store.WayLogin
 	person, err := l.provider.Finish(c.r.Context(), pending.Flow, c.query)
+	c.who.Way, c.who.Name, c.who.Person = store.WayLogin, person.Name, person.ID
+	if err != nil {
+		return "", refusePerson(c, person, err)
+	}
+	if person, err = fitGroups(c, person); err != nil {
+		return "", err
+	}
+	who, err := c.api.Gate.withGrants(c.r.Context(), callerFor(person))
 	if err != nil {
 		return "", err
-	}
-	c.who.Name = person.Name
-	groups := person.Groups
-	if person.Address != "" {
-		groups = append(groups, person.Address)
-	}
-	if who, err := c.api.Gate.vouchedFor(c.r.Context(), person.Name, groups); err != nil {
-		return "", err
 	} else if len(who.Rights) == 0 { // strangers would only fill the table of tokens
-		return "", noRole(person)
+		return "", refusePerson(c, person, noRole(person))
 	}
 	half, until := login.NewHalf(), time.Now().Add(l.lasts)
 	hash := login.HashOfHalves(pending.Challenge, half)
-	if err := c.client().CreateLogin(hash[:], person.Name, groups, until); err != nil {
+	if err := c.client().CreateLogin(hash[:], who.Caller, until); err != nil {
 		return "", err
+	}
+	if len(person.Gaps) > 0 {
+		c.api.log.Info("a login may lack roles", "who", person.Name, "why", strings.Join(person.Gaps, ". "))
 	}
 	c.who.token, c.who.until = hash, until
 	return half, nil
 }
 
-// noRole refuses a person, with the facts that an admin needs to give them a role.
+// refusePerson returns the reason, and ends the earlier logins of a person who is known: they rest on what no longer holds.
+func refusePerson(c *call, p login.Person, reason error) error {
+	if p.ID != "" {
+		if err := c.client().EndLogins(callerFor(p)); err != nil {
+			c.api.log.Warn("the earlier logins of a refused person may still be valid", "who", p.Name, "error", err)
+		}
+	}
+	return reason
+}
+
+// fitGroups leaves a person with more groups than a login holds only those that some scope names.
+func fitGroups(c *call, p login.Person) (login.Person, error) {
+	if sizeOfGroups(p.Groups) <= maxGroupBytes {
+		return p, nil
+	}
+	k, err := c.client().AsMember().Catalog()
+	if err != nil {
+		return p, err
+	}
+	reported := len(p.Groups)
+	if p.Groups = k.NamedGroups(p.Groups); sizeOfGroups(p.Groups) > maxGroupBytes {
+		return p, fmt.Errorf("%s is in %d groups that have roles, and a login holds %d KiB of their names: give the roles to fewer groups", p.Name, len(p.Groups), maxGroupBytes>>10)
+	}
+	p.Gaps = append(p.Gaps, fmt.Sprintf("of %d groups, only the %d that scopes name are kept, so a role for another needs a new login", reported, len(p.Groups)))
+	return p, nil
+}
+
+// sizeOfGroups returns at most how many bytes they take in a login.
+func sizeOfGroups(groups []string) (bytes int) {
+	for _, group := range groups {
+		bytes += len(group) + 3 // a tag and a length
+	}
+	return bytes
+}
+
+// noRole refuses a person, with the facts that an admin needs to give them a role. The groups come last: there may be more
+// than the page shows.
 func noRole(p login.Person) error {
+	facts := append([]string{p.Name + " has no role in any scope"}, p.Gaps...)
+	if i := slices.IndexFunc(p.Groups, func(group string) bool { return strings.Contains(group, "@") }); i >= 0 {
+		facts = append(facts, "a scope names a group that looks like an address as "+orrery.GroupPrefix+p.Groups[i])
+	}
 	reports := "no groups"
 	if len(p.Groups) > 0 {
 		reports = "the groups " + strings.Join(p.Groups, ", ")
@@ -206,7 +256,7 @@ func noRole(p login.Person) error {
 	if p.Address == "" {
 		reports = "no verified address, and " + reports
 	}
-	return fmt.Errorf("%s has no role in any scope; the provider reports %s", p.Name, reports)
+	return errors.New(strings.Join(append(facts, "the provider reports "+reports), "; "))
 }
 
 // placePattern matches the query and fragment of a URL.

@@ -128,7 +128,7 @@ func TestARefusedLoginIsExplainedOnce(t *testing.T) {
 		}
 	}
 	o.logIn(logintest.Account{Token: map[string]any{"email": "guest@example.com", "preferred_username": "guest@example.com"}}, `{}`)
-	refused("guest@example.com has no role in any scope; the provider reports no verified address, and no groups")
+	refused("does not mark the address guest@example.com as verified: verify it there; the provider reports no verified address, and no groups")
 
 	somebodyElses := o.begin(developer, `{}`)
 	o.jar, _ = cookiejar.New(nil)

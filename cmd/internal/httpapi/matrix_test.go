@@ -90,7 +90,12 @@ const boss = "Authorization: Bearer " + secret + "admin"
 func bearer(token string) string { return "Authorization: Bearer " + token }
 
 func newTeams(t testing.TB, options ...func(*httpapi.Options)) *teams {
-	w := &teams{world: newWorld(t, append([]func(*httpapi.Options){withTokens, withVault, fakeWorkers}, options...)...), failed: map[room]string{}}
+	return furnish(newWorld(t, append([]func(*httpapi.Options){withTokens, withVault, fakeWorkers}, options...)...))
+}
+
+// furnish puts the three rooms into an empty world.
+func furnish(empty *world) *teams {
+	w := &teams{world: empty, failed: map[room]string{}}
 	w.apply(teamScopes)
 	for _, r := range rooms {
 		w.a.ask("PUT", r.fill("/v1/secrets/%-key"), r.fill(`{"value":"key of %","scope":"$scope"}`), boss).want(200, "")
@@ -210,6 +215,16 @@ func sending(method, path, body string) func(*teams, room) string {
 	}
 }
 
+// bookingFails returns the key of a booking whose run has failed.
+func bookingFails(w *teams, r room) string {
+	key := "after-" + justFails(w, r)
+	sending("POST", "/v1/jobs/%-fails/bookings?key="+key, "")(w, r)
+	eventually(w.t, "the booking has failed", func() bool {
+		return strings.Contains(w.try(w.a, secret+"admin", "GET", r.fill("/v1/jobs/%-fails/bookings/"+key), "").Body.String(), `"state":"failed"`)
+	})
+	return key
+}
+
 // awaiting returns an execution that waits for another job.
 func awaiting(w *teams, r room) string {
 	w.apply(r.fill(`{name: "%-awaits", scope: "$scope", schedule: "0 6 * * *", command: "say %", wait_for: [{job: "%-waits"}]}`))
@@ -239,7 +254,7 @@ var (
 // cells has a cell for each operation, by its id.
 var cells = map[string]cell{
 	"start": {}, "ui": {}, "health": {}, "healthLive": {}, "healthReady": {}, "openapi": {}, "logIn": {}, "logOut": {}, "session": {},
-	"provider": {}, "beginLogin": {}, "finishLogin": {},
+	"definitionsSchema": {}, "provider": {}, "beginLogin": {}, "finishLogin": {},
 	"metrics": {}, "variables": {}, "profile": {}, "agent": {}, "members": {}, "status": {}, "overview": {}, "leader": {}, "isLeader": {}, "peers": {},
 	"leave": {}, "join": {}, "transferLeadership": {}, "getConfig": {}, "putConfig": {body: "{}"}, "snapshot": {}, "restoreSnapshot": {}, "planRestore": {},
 	"removeMember": {path: "/v1/members/gone"}, "removePeer": {path: "/v1/raft/peers/gone"},
@@ -248,6 +263,8 @@ var cells = map[string]cell{
 	"getPause": {}, "pause": {undo: "/v1/unpause"}, "unpause": {}, "getSchedule": {}, "pauseSchedule": {undo: "/v1/schedule/resume"}, "resumeSchedule": {},
 	"audit": {}, "events": {}, "heldBySchedule": {}, "stats": {}, "busy": {}, "listJobs": {path: "/v1/jobs?fields=name,command,recent,dependent_jobs"}, "listExecutions": {},
 	"upcoming": {path: "/v1/upcoming?names=100"}, "rehearse": {}, "checkSchedule": {path: "/v1/schedules:check?schedule=@daily"}, "crowdOfSchedule": {path: "/v1/schedules:crowd?schedule=@daily"},
+
+	"exchangeToken": {}, "detachJob": {path: "/v1/jobs/%-spare/dependents", prepare: spare, futile: true},
 
 	"listDropped": {}, "dismissDropped": {},
 
@@ -281,8 +298,10 @@ var cells = map[string]cell{
 	"clearHistory": {path: "/v1/jobs/%-spare/executions", prepare: func(w *teams, r room) string {
 		return spare(w, r) + w.run(r.fill("%-spare"), "?wait=1m")
 	}},
-	"rerunEarly": {futile: true},
-	"runJob":     {path: "/v1/jobs/%-spare", prepare: spare}, "runJobToo": {path: "/v1/jobs/%-job/run"},
+	"rerunEarly":    {futile: true},
+	"listAttention": {prepare: failed}, "acknowledgeJob": {path: "/v1/jobs/%-fails/acknowledgement", body: `{"note":"known"}`, prepare: failed},
+	"unacknowledgeJob": {path: "/v1/jobs/%-fails/acknowledgement"},
+	"runJob":           {path: "/v1/jobs/%-spare", prepare: spare}, "runJobToo": {path: "/v1/jobs/%-job/run"},
 
 	"getJob": {}, "chainOfJob": {}, "runsOfChain": {}, "nextOfJob": {}, "whyDue": {}, "listExecutionsOfJob": {}, "versionsOfJob": {}, "definitionOfJob": {},
 	"outlookOfJob": {path: "/v1/jobs/%-held/outlook"},
@@ -301,9 +320,12 @@ var cells = map[string]cell{
 	"cancelBackfill": {path: "/v1/jobs/%-waits/backfill", prepare: sending("POST", "/v1/backfills", aBackfill)},
 	"book":           {path: aBooking},
 	"listBookings":   {}, "getBooking": {path: "/v1/jobs/%-job/bookings/%-booking"},
-	"cancelBooking": {path: "/v1/jobs/%-job/bookings/%-spare", prepare: sending("POST", aBooking, "")},
+	"searchBookings": {path: "/v1/bookings?search=booking"},
+	"retryBooking":   {path: "/v1/jobs/%-fails/bookings/$id/retry", prepare: bookingFails},
+	"cancelBooking":  {path: "/v1/jobs/%-job/bookings/%-spare", prepare: sending("POST", aBooking, "")},
 
-	"listCalendars": {}, "showCalendar": {path: "/v1/calendars/%-days"}, "definitionOfCalendar": {path: "/v1/calendars/%-days/definition"}, "versionsOfCalendar": {path: "/v1/calendars/%-days/versions"},
+	"convertCalendar": {body: "2100-01-01,New Year"},
+	"listCalendars":   {}, "showCalendar": {path: "/v1/calendars/%-days"}, "definitionOfCalendar": {path: "/v1/calendars/%-days/definition"}, "versionsOfCalendar": {path: "/v1/calendars/%-days/versions"},
 	"putCalendar":    {path: "/v1/calendars/%-spare", body: `{"scope":"$scope","dates":["2100-02-02"]}`, prepare: applying(`{calendar: "%-spare", scope: "$scope", dates: [2100-01-01]}`)},
 	"deleteCalendar": {path: "/v1/calendars/%-spare", prepare: applying(`{calendar: "%-spare", scope: "$scope", dates: [2100-01-01]}`)},
 
@@ -316,8 +338,8 @@ var cells = map[string]cell{
 	}},
 
 	"listResources": {}, "showResource": {path: "/v1/resources/database"}, "definitionOfResource": {path: "/v1/resources/database/definition"}, "versionsOfResource": {path: "/v1/resources/database/versions"},
-	"putResource":    {path: "/v1/resources/spare", body: `{"capacity":1}`},
-	"deleteResource": {path: "/v1/resources/spare", prepare: applying("{resource: spare, capacity: 1}")},
+	"putResource":    {path: "/v1/resources/%-spare", body: `{"capacity":1,"scope":"$scope"}`, prepare: applying(`{resource: "%-spare", scope: "$scope", capacity: 2}`)},
+	"deleteResource": {path: "/v1/resources/%-spare", prepare: applying(`{resource: "%-spare", scope: "$scope", capacity: 1}`)},
 
 	"listScopes": {}, "showScope": {path: "/v1/scopes/$where"}, "definitionOfScope": {path: "/v1/scopes/$where/definition"}, "versionsOfScope": {path: "/v1/scopes/$where/versions"},
 	"putScope":    {path: "/v1/scopes/$where", body: "$id", prepare: changedScope},
@@ -325,6 +347,7 @@ var cells = map[string]cell{
 
 	// The path of a ping is its credential: see TestKeysOfPings and TestAPingKeyIsForItsScope.
 	"ping": {}, "pingWithOutput": {}, "pingSignal": {}, "pingSignalWithOutput": {}, "pingUUID": {}, "pingUUIDWithOutput": {},
+	"pingByPut": {}, "pingSignalByPut": {}, "pingUUIDByPut": {},
 }
 
 // where returns the scope whose roles apply in a room.
@@ -360,7 +383,7 @@ func (w *teams) credentials() []credential {
 		{"ping", w.token("ping", "shop", "ping").Token, orrery.Rights{"shop": orrery.RolePing}, true},
 		{"behind a proxy", w.token("proxy", "*", "proxy").Token, orrery.Rights{"shop": orrery.RoleAdmin}, false},
 		{"person without roles", w.login("bob", time.Hour, "interns"), orrery.Rights{}, false},
-		{"reader by address", w.login("anna", time.Hour, "anna@EXAMPLE.com"), orrery.Rights{"shop": orrery.RoleRead}, false},
+		{"reader by address", w.login("anna@EXAMPLE.com", time.Hour, "anna@EXAMPLE.com"), orrery.Rights{"shop": orrery.RoleRead}, false},
 		{"admin of shop", w.login("carl", time.Hour, "shop-admins"), orrery.Rights{"shop": orrery.RoleAdmin}, false},
 		{"admin of all", w.login("dora", time.Hour, "platform"), orrery.Rights{"*": orrery.RoleAdmin}, false},
 	}

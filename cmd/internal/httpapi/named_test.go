@@ -125,7 +125,7 @@ func TestACalendarThatRunsOutIsReported(t *testing.T) {
 				problems = append(problems, problem)
 			}
 		}
-		w.a.api.Measure(func(name, _ string, _ bool, value float64, _ ...string) {
+		w.a.api.Measure(0, func(name, _ string, _ bool, value float64, _ ...string) {
 			if name == "orrery_calendars_running_out" {
 				metric = value
 			}

@@ -176,19 +176,19 @@ func responseHeaders(op operation) map[string]*huma.Header {
 var bodyTypes = map[bodyKind]reflect.Type{
 	bodyConfig: typeOf[api.ClusterConfig](), bodySecret: typeOf[api.SecretValue](), bodyBulk: typeOf[api.Bulk](), bodyMove: typeOf[api.Moving](),
 	bodyLogin: typeOf[api.Login](), bodyLoginStart: typeOf[api.LoginStart](), bodyNamed: typeOf[api.Named](), bodyBackfill: typeOf[api.Backfill](), bodyToken: typeOf[api.TokenRequest](),
-	bodyJob: typeOf[api.Job](), bodyJobs: typeOf[api.Declaration](), bodyOptionalJobs: typeOf[api.Declaration](),
+	bodyExchange: typeOf[api.Exchange](), bodyAcknowledge: typeOf[api.Acknowledge](), bodyJob: typeOf[api.Job](), bodyJobs: typeOf[api.Declaration](), bodyOptionalJobs: typeOf[api.Declaration](),
 }
 
 // bodyOf describes one form of each body. For alternatives, generators make a class for each and a union of them.
 func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
-	body := &huma.RequestBody{Required: kind != bodyOptionalJobs && kind != bodyValues && kind != bodyOutput}
+	body := &huma.RequestBody{Required: kind != bodyOptionalJobs && kind != bodyValues && kind != bodyAcknowledge && kind != bodyOutput}
 	media, schema := "application/json", binarySchema()
 	switch kind {
 	case bodyNone:
 		return nil
 	case bodyFile:
 		media, schema = "multipart/form-data", &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{"file": schema}, Required: []string{"file"}}
-	case bodyStream:
+	case bodyStream, bodyHolidays:
 		media = octets
 	case bodyOutput:
 		media, schema = plainText, textSchema()

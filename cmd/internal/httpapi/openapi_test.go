@@ -31,7 +31,7 @@ func TestThePublishedSchemasAreOpenAndPlain(t *testing.T) {
 	}](newWorld(t).a.ask("GET", "/openapi.json", "").want(200, `"openapi":"3.1.0"`))
 	for part, want := range map[string]int{
 		`"additionalProperties":false`: 0, `"enum":`: 0, `"oneOf":`: 0,
-		`"anyOf":`: 2, // amounts are numbers or sizes
+		`"anyOf":`: 3, // amounts are numbers or sizes: capacity, uses and quotas
 		`known values: [\"failure\",\"recovery\",\"missed\",\"slow\",\"late\"]`: 2, `known values: [\"one\",\"all\"]`: 1,
 	} {
 		if got := strings.Count(string(doc.Components.Schemas), part); got != want {

@@ -12,9 +12,9 @@ import (
 
 // operations is the whole API.
 var operations = slices.Concat(
-	pageRoutes, processRoutes, memberRoutes, raftRoutes, snapshotRoutes, statusRoutes, settingsRoutes, auditRoutes, eventRoutes,
-	sessionRoutes, loginRoutes, tokenRoutes, secretRoutes,
-	jobRoutes, jobListRoutes, jobWriteRoutes, listRoutes, restoreRoutes, scheduleRoutes, pauseRoutes, rehearsalRoutes,
+	pageRoutes, processRoutes, memberRoutes, raftRoutes, snapshotRoutes, statusRoutes, attentionRoutes, settingsRoutes, auditRoutes, eventRoutes,
+	sessionRoutes, loginRoutes, tokenRoutes, pipelineRoutes, secretRoutes,
+	jobRoutes, jobListRoutes, jobWriteRoutes, listRoutes, restoreRoutes, scheduleRoutes, calendarRoutes, pauseRoutes, rehearsalRoutes,
 	runRoutes, testRunRoutes, executionRoutes, outputRoutes, whyRoutes, bookingRoutes, backfillRoutes, pingRoutes(),
 	namedRoutes(api.KindCalendar), namedRoutes(api.KindPause), namedRoutes(api.KindResource), namedRoutes(api.KindScope),
 )
@@ -77,7 +77,10 @@ const (
 	bodyValues                // parameters or results; optional
 	bodyBackfill              // jobs and dates
 	bodyOutput                // of a run elsewhere
+	bodyAcknowledge           // a note, and for how long
+	bodyExchange              // the ID token of a CI system
 	bodyToken                 // what a new token may do
+	bodyHolidays              // a file in iCalendar, JSON or CSV
 )
 
 // Combinations of common parameters.

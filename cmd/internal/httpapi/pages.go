@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/schema"
 	"github.com/orrery-scheduler/orrery/cmd/internal/web"
 )
 
@@ -34,6 +35,14 @@ var pageRoutes = []operation{{
 	standalone: true,
 	media:      "application/json",
 	handler:    plain(serveOpenAPI),
+}, {
+	method:     "GET",
+	path:       "/" + schema.File,
+	id:         "definitionsSchema",
+	summary:    "the JSON Schema of files of definitions, for editors",
+	standalone: true,
+	media:      "application/json",
+	handler:    plain(serveSchema),
 }}
 
 // startPage is shown to browsers if the web interface is disabled.
@@ -49,7 +58,7 @@ var startPage = template.Must(template.New("start").Parse(`<!doctype html>
 <li><a href="/v1/executions?_end=50&amp;pretty">the latest executions</a></li>
 <li><a href="/v1/members?pretty">members</a>, and <a href="/v1/leader?pretty">the leader</a></li>
 <li><a href="/health">health</a> and <a href="/metrics">metrics</a></li>
-<li><a href="/openapi.json">the API</a>, as an OpenAPI document</li>
+<li><a href="/openapi.json">the API</a>, as an OpenAPI document, and <a href="/definitions.schema.json">the JSON Schema of definitions</a></li>
 </ul>
 <p>If the browser asks for a name and a password, enter an API token as the password. In a terminal: <code>orrery job list</code>.</p>
 </html>
@@ -95,4 +104,9 @@ func serveOpenAPI(c *call) error {
 	}
 	c.w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	return c.send(http.StatusOK, text)
+}
+
+func serveSchema(c *call) error {
+	c.w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	return c.send(http.StatusOK, schema.JSON())
 }

@@ -133,3 +133,39 @@ func TestOnlyAPauseInForceCanBeEnded(t *testing.T) {
 	}
 	w.a.ask("POST", "/v1/pauses/now/end", "", "Idempotency-Key: other").want(409, "already ended")
 }
+
+// Views tell the pauses that Orrery wrote for one job from maintenance windows, and say what they do.
+func TestAPauseOfOneJobNamesItsCause(t *testing.T) {
+	w := newWorld(t)
+	want := func(pause, cause, text string) api.Window {
+		t.Helper()
+		view := as[api.NamedView](w.b.ask("GET", "/v1/pauses/"+pause+"?consistent=true", "").want(200, ""))
+		if window := *view.Window; window.Cause != cause || (window.Job != "") != (cause != "") || !strings.HasPrefix(view.Text, text) {
+			t.Errorf("%s: %q, %+v; want %q, and the cause %q", pause, view.Text, window, text, cause)
+		}
+		return *view.Window
+	}
+	w.a.ask("POST", "/v1/jobs", scheduled("a", "0 0 7 1-5 3 * 2100", `"timezone":"Europe/Berlin"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs/a/skip", "").want(200, "")
+	if window := want("skip-a", "skip", "a skips the run of 2100-03-01 07:00 CET"); !window.Last.Equal(window.From) {
+		t.Errorf("one skip is from %v to %v", window.From, window.Last)
+	}
+	w.a.ask("POST", "/v1/jobs/a/skip", "").want(200, `"last":"2100-03-02T06:00:00Z"`)
+	want("skip-a", "skip", "a skips the runs from 2100-03-01 07:00 CET to 2100-03-02 07:00 CET")
+	w.a.ask("POST", "/v1/jobs/a/pause?until=1d", "").want(200, "")
+	want("disable-a", "disable", "a, from ")
+	w.a.ask("POST", "/v1/pauses/disable-a/end", "").want(200, `"ended":{"pause":"disable-a"`)
+
+	w.a.ask("POST", "/v1/jobs", job("b", "false", `"schedule":"@every 1s"`, `"pause_after":1`)).want(201, "")
+	eventually(t, "b is paused", func() bool { return strings.Contains(w.a.ask("GET", "/v1/pauses", "").body, "failing-b") })
+	want("failing-b", "failures", "b, after too many failures, until a run succeeds or it is resumed")
+
+	long := strings.Repeat("ä", 64)
+	w.a.ask("POST", "/v1/jobs", scheduled(long, "@yearly")).want(201, "")
+	w.a.ask("POST", "/v1/jobs/"+long+"/skip", "").want(200, `"cause":"skip"`)
+
+	for _, name := range []string{"failing-a", "skip-a", "works"} { // a person's, whatever they are called
+		w.a.ask("PUT", "/v1/pauses/"+name, "jobs: a\nfrom: 2020-01-01T00:00").want(200, "")
+		want(name, "", "a, from 2020")
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"strconv"
 	"time"
 
@@ -79,6 +80,10 @@ func (p peers) Status(c *gateway.Client, member string) (api.Status, error) {
 
 func (p peers) Overview(c *gateway.Client, member string) (api.Overview, error) {
 	return readJSON[api.Overview](p, c, member, "/v1/overview")
+}
+
+func (p peers) Attention(c *gateway.Client, member, job string) ([]api.Attention, error) {
+	return readJSON[[]api.Attention](p, c, member, "/v1/attention?"+url.Values{"job": {job}}.Encode())
 }
 
 func (p peers) Liveness(ctx context.Context, member string) (h api.Health, err error) {

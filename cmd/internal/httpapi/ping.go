@@ -3,6 +3,7 @@ package httpapi
 import (
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -37,7 +38,9 @@ func pingRoutes() (all []operation) {
 		get := operation{method: "GET", path: pingPrefix + route.path, id: route.id, summary: route.summary, media: plainText, handler: withParams(ping)}
 		post := get
 		post.method, post.id, post.body = "POST", route.id+"WithOutput", bodyOutput
-		all = append(all, get, post)
+		put := post
+		put.method, put.id = "PUT", route.id+"ByPut"
+		all = append(all, get, post, put)
 	}
 	return all
 }
@@ -78,10 +81,11 @@ func sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (err error) 
 	if p.Output, p.Truncated, err = readTail(io.LimitReader(c.r.Body, maxPingBody)); err != nil {
 		return statusError(http.StatusBadRequest, "the body could not be read: %v", err)
 	}
-	if !c.api.requests.TryAcquire(1) {
+	give := c.api.requests.take(c.who)
+	if give == nil {
 		return c.overloaded("too many requests are in progress: retry soon")
 	}
-	defer c.api.requests.Release(1)
+	defer give()
 	err = c.client().Ping(p)
 	if code := orrery.CodeOf(err); code == orrery.Unavailable || code == orrery.Unknown {
 		return orrery.Errorf(code, "the ping is not confirmed: send it again") // the reason would name members
@@ -115,17 +119,17 @@ func identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
 
 // setSignal reads the last part of a ping's path.
 func setSignal(p *orrerypb.PingRequest, signal string) error {
-	switch code, err := strconv.ParseUint(signal, 10, 8); {
+	switch code, err := strconv.ParseInt(signal, 10, 64); {
 	case signal == "start":
 		p.Signal = &orrerypb.PingRequest_Start{Start: true}
 	case signal == "log":
 		p.Signal = &orrerypb.PingRequest_Log{Log: true}
 	case signal == "fail":
 		p.Signal = &orrerypb.PingRequest_ExitCode{ExitCode: 1}
-	case signal == "" || err == nil:
+	case signal == "" || err == nil && math.MinInt32 <= code && code <= math.MaxUint32: // Windows has 32 bits, with or without a sign
 		p.Signal = &orrerypb.PingRequest_ExitCode{ExitCode: uint32(code)}
 	default:
-		return orrery.Invalidf("the path must end with the job, or with start, fail, log or an exit code from 0 to 255")
+		return orrery.Invalidf("the path must end with the job, or with start, fail, log or an exit code")
 	}
 	return nil
 }

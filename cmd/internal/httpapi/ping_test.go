@@ -33,7 +33,12 @@ func TestThePathsOfHealthchecks(t *testing.T) {
 		t.Errorf("%+v", runs)
 	}
 	w.a.awaitRuns("report", "succeeded succeeded succeeded")
-	w.a.ask("GET", "/ping/any/backup/256", "").want(400, "exit code from 0 to 255")
+	w.a.ask("PUT", "/ping/any/backup/1603", "no space").want(200, "OK")
+	w.a.ask("GET", "/ping/"+backupUUID+"/-1", "").want(200, "OK")
+	if runs := w.a.awaitRuns("backup", "succeeded failed succeeded failed succeeded failed failed"); runs[5].ExitCode != 1603 || runs[6].ExitCode != -1 {
+		t.Errorf("%+v", runs[5:])
+	}
+	w.a.ask("GET", "/ping/any/backup/4294967296", "").want(400, "or an exit code")
 	w.a.ask("GET", "/ping/any/backup?rid=%ff", "").want(400, "rid")
 	w.a.ask("GET", "/ping/any/bakup", "").want(404, "no job")
 	w.a.ask("GET", "/ping/any/%ff", "").want(400, "UTF-8")

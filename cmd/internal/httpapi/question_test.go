@@ -163,7 +163,7 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 // Each read that accepts a minimum index returns its own index.
 func TestReadsReturnTheirIndex(t *testing.T) {
 	w := atWork(t)
-	fill := strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a", "{key}", "k")
+	fill := strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a", "{key}", "k", "/v1/bookings", "/v1/bookings?search=k")
 	for path, item := range httpapi.Document().Paths {
 		if item.Get == nil || !slices.ContainsFunc(item.Get.Parameters, func(p *huma.Param) bool { return p.Name == "X-Orrery-Index" }) {
 			continue

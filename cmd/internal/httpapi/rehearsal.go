@@ -34,10 +34,13 @@ const maxRehearsals = 4
 type Rehearse func(ctx context.Context, order worker.Order, progress func(part float64)) (*api.Rehearsal, error)
 
 // rehearsals limits the rehearsals that are admitted, and those that run.
-type rehearsals struct{ admitted, running *semaphore.Weighted }
+type rehearsals struct {
+	admitted *pool
+	running  *semaphore.Weighted
+}
 
 func newRehearsals() rehearsals {
-	return rehearsals{semaphore.NewWeighted(maxRehearsals), semaphore.NewWeighted(1)}
+	return rehearsals{newPool(maxRehearsals), semaphore.NewWeighted(1)}
 }
 
 type rehearsalParams struct {
@@ -58,10 +61,11 @@ func rehearseDay(c *call, q rehearsalParams) error {
 	if c.api.opts.Rehearse == nil {
 		return orrery.Errorf(orrery.Unavailable, "%s cannot rehearse: ask another member", c.api.self)
 	}
-	if !c.api.rehearsals.admitted.TryAcquire(1) {
-		return c.overloaded("%s already has %d rehearsals to run, the maximum: retry later or ask another member", c.api.self, maxRehearsals)
+	give := c.api.rehearsals.admitted.take(c.who)
+	if give == nil {
+		return c.overloaded("%s already has %d rehearsals to run, the maximum%s: retry later or ask another member", c.api.self, maxRehearsals, c.who.ofPool())
 	}
-	defer c.api.rehearsals.admitted.Release(1)
+	defer give()
 	order, err := rehearsalOrder(c, q)
 	if err != nil {
 		return err

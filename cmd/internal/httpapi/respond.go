@@ -21,9 +21,9 @@ func (c *call) reply(v any, err error) error {
 	return c.json(http.StatusOK, v)
 }
 
-// replyList is reply for a page of a list, which has a total length.
+// replyList is reply for a page of a list, which has a total length; -1 if that is not known.
 func (c *call) replyList(page any, total int, err error) error {
-	if err == nil {
+	if err == nil && total >= 0 {
 		c.w.Header().Set("X-Total-Count", strconv.Itoa(total))
 	}
 	return c.reply(page, err)

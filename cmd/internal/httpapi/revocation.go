@@ -105,6 +105,9 @@ func (c *call) stillAuthorized() bool {
 		return true
 	case c.who.Way == store.WayAnonymous:
 		return c.api.Gate.isOpen()
+	case c.who.voucher != auth.Hash{}:
+		t, ok := auth.Match(*c.api.Gate.tokens.Load(), c.who.voucher)
+		return ok && t.Proxy
 	}
 	t, ok := auth.Match(*c.api.Gate.tokens.Load(), c.who.token)
 	return c.who.Way != store.WayConfiguration || ok && t.Role >= c.who.Rights[orrery.AllScopes]

@@ -1,13 +1,14 @@
 package httpapi
 
 import (
+	"bytes"
 	"net/http"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 var runRoutes = []operation{{
@@ -64,9 +65,10 @@ var runRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/executions/{id}/retry",
 	id:       "retryExecution",
-	summary:  "run again what did not succeed in an execution or, if it succeeded, after it; the response is the first new execution",
+	summary:  "run again what did not succeed in an execution or, if it succeeded, after it, with the values to change in the body; the response is the first new execution",
 	needs:    runScope,
 	common:   prettyWrite,
+	body:     bodyValues,
 	response: typeOf[[]api.Execution](),
 	handler:  plain(retryExecution),
 }, {
@@ -78,7 +80,7 @@ var runRoutes = []operation{{
 	common:   prettyWrite,
 	body:     bodyValues,
 	response: typeOf[[]api.Execution](),
-	handler:  plain(markDone),
+	handler:  withParams(markDone),
 }}
 
 type runParams struct {
@@ -132,18 +134,35 @@ func cancelExecution(c *call) error {
 
 func releaseExecution(c *call) error { return c.reply(runs.Release(c.client(), c.r.PathValue("id"))) }
 
-func retryExecution(c *call) error { return repair(c, &orrerypb.Repair{}) }
+// retryExecution ignores a body that is not an object: release 1.0.0 has ignored any.
+func retryExecution(c *call) error {
+	body, err := c.body()
+	if err != nil {
+		return err
+	}
+	values, err := orrery.ParseValues(body)
+	if err != nil && bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
+		return err
+	} else if err != nil {
+		c.warn("the body is ignored: " + err.Error())
+	}
+	return c.replyRepair(runs.Retry(c.client(), c.r.PathValue("id"), values))
+}
 
-func markDone(c *call) error {
+type markDoneParams struct {
+	Force bool `query:"force" doc:"accept results with which a job that follows will fail"`
+}
+
+func markDone(c *call, q markDoneParams) error {
 	results, err := c.values()
 	if err != nil {
 		return err
 	}
-	return repair(c, &orrerypb.Repair{Done: true, Results: results})
+	return c.replyRepair(runs.MarkDone(c.client(), c.r.PathValue("id"), results, q.Force))
 }
 
-func repair(c *call, r *orrerypb.Repair) error {
-	parts, done, err := runs.Repair(c.client(), c.r.PathValue("id"), r)
+// replyRepair responds with the new execution of a repair.
+func (c *call) replyRepair(parts []api.Execution, done gateway.Written, err error) error {
 	c.setResultHeaders(done)
 	return c.reply(parts, err)
 }

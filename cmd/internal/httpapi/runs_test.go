@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
@@ -154,7 +155,7 @@ func TestResourcesShowWhoHoldsAndWhoWaits(t *testing.T) {
 func callWorld(t *testing.T) *world {
 	w := raisedWorld(t, withTokens, withVault)
 	w.a.ask("PUT", "/v1/secrets/hook", `{"value":"k"}`, with("write")).want(200, "")
-	w.a.ask("POST", "/v1/jobs", job("deploy", "true", `"triggers":[{"call":"secret://hook"}]`, `"params":{"commit":{"from":"head_commit.id"}}`), with("write")).want(201, "on call")
+	w.a.ask("POST", "/v1/jobs", job("deploy", "true", `"triggers":[{"call":"secret://hook"}]`, `"params":{"commit":{"from":"head_commit.id"}}`), with("write")).want(201, "by webhook")
 	w.a.ask("POST", "/v1/jobs", job("other", "true"), with("write")).want(201, "")
 	return w
 }
@@ -173,7 +174,7 @@ func TestADeliveryRunsOnce(t *testing.T) {
 		return m.ask("POST", "/v1/jobs/deploy/run", body, append(more, signedByGitHub("k", body), "X-GitHub-Delivery: "+id)...)
 	}
 	deliver(w.a, "0", `{"zen":"hello"}`, "X-GitHub-Event: ping").want(202, "")
-	deliver(w.a, "1", `{"ref":"main"}`).want(400, "head_commit.id")
+	w.a.ask("POST", "/v1/jobs/deploy", `{"ref":"main"}`, "Authorization: Bearer k").want(400, "head_commit.id")
 	first := deliver(w.a, "2", push).want(202, `{"execution":"`).body
 	x := w.a.awaitRuns("deploy", "succeeded", with("read"))[0]
 	if again := deliver(w.b, "2", push).want(202, "").body; again != first || first != `{"execution":"`+x.ID+`"}` || x.By != "call:hook" || x.Source != "call" {
@@ -184,6 +185,37 @@ func TestADeliveryRunsOnce(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs/deploy", push, "Authorization: Bearer k").want(202, "")
 	}
 	for _, x := range w.a.awaitRuns("deploy", "succeeded succeeded succeeded succeeded", with("read")) {
+		wantList(t, "values", w.a.valuesOf(x.ID, with("read")), "commit=abc given")
+	}
+}
+
+func TestOtherSendersStartAJobAsTheyAre(t *testing.T) {
+	w := callWorld(t)
+	const path = "/v1/jobs/deploy/run"
+	large := `{"head_commit":{"id":"abc","message":"` + strings.Repeat("long ", 20_000) + `"}}`
+	for range 2 {
+		w.a.ask("POST", path, large, "X-Gitlab-Token: k", "Idempotency-Key: 1").want(202, "")
+	}
+	w.a.ask("POST", path, push, "X-Gitlab-Token: "+strings.TrimPrefix(with("run"), "Authorization: Bearer ")).want(401, "")
+	w.a.ask("POST", path, `{"test":true}`, strings.Replace(signedByGitHub("k", `{"test":true}`), "-256", "", 1), "X-Event-Key: diagnostics:ping").want(202, "")
+
+	w.a.ask("POST", path, `{"test":true}`, "Authorization: Bearer k", "X-Event-Key: diagnostics:ping").want(202, `{"execution":""}`)
+
+	slack := func(body string) string {
+		at := fmt.Sprint(time.Now().Unix())
+		_, sum, _ := strings.Cut(signedByGitHub("k", "v0:"+at+":"+body), "=")
+		return w.a.ask("POST", path, body, "X-Slack-Signature: v0="+sum, "X-Slack-Request-Timestamp: "+at).want(200, "").body
+	}
+	slack(`{"type":"app_rate_limited","head_commit":{"id":"other"}}`)
+	if got := slack(`{"type":"url_verification","challenge":"say this"}`); got != "say this" {
+		t.Errorf("the challenge got %q", got)
+	}
+	for range 2 {
+		if got := slack("command=%2Fdeploy&head_commit.id=abc&trigger_id=2"); got != "" {
+			t.Errorf("the command got %q", got)
+		}
+	}
+	for _, x := range w.a.awaitRuns("deploy", "succeeded succeeded", with("read")) {
 		wantList(t, "values", w.a.valuesOf(x.ID, with("read")), "commit=abc given")
 	}
 }
@@ -218,10 +250,11 @@ func TestWrongKeysCountAsWrongTokens(t *testing.T) {
 
 func TestStatusNamesTriggersThatDoNotWork(t *testing.T) {
 	w := newWorld(t)
+	w.a.ask("POST", "/v1/jobs", job("import", "true")).want(201, "")
 	for _, member := range []string{"b", "gone"} {
 		w.seen.Emit("", actors.MemberReported{Member: member, Resources: map[string]int64{"gpu": 2}, WatchProblems: map[string]string{"import": "no such folder"}})
 	}
-	if r := w.b.ask("GET", "/v1/status", "").want(200, "a trigger of job import has a problem on b: no such folder"); strings.Contains(r.body, "on gone") {
+	if r := w.b.ask("GET", "/v1/status", "").want(200, "job import has a trigger that does not work: on b: no such folder"); strings.Contains(r.body, "on gone") {
 		t.Errorf("the report of a failed member counts: %s", r.body)
 	}
 	w.b.ask("GET", "/v1/members?resources", "").want(200, `"resources":{"gpu":2}`)

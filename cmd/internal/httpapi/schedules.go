@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -79,10 +78,7 @@ type scheduleParams struct {
 }
 
 func (q scheduleParams) draft(c *gateway.Client) (agenda.Draft, error) {
-	given := func(entries []string) []string {
-		return append([]string(nil), slices.DeleteFunc(entries, func(e string) bool { return e == "" })...)
-	}
-	job := orrery.Job{Name: q.Name, Schedule: q.Schedule, Timezone: q.Timezone, Days: orrery.Days{Only: given(q.Only), Except: given(q.Except)}}
+	job := orrery.Job{Name: q.Name, Schedule: q.Schedule, Timezone: q.Timezone, Days: orrery.Days{Only: nonEmpty(q.Only), Except: nonEmpty(q.Except)}}
 	_, _ = job.Days.Instead.UnmarshalText([]byte(q.Instead)), job.ForDate.UnmarshalText([]byte(q.ForDate)) // checked against the enums
 	return agenda.ParseDraft(c, job)
 }

@@ -165,7 +165,10 @@ func TestOnlyAdminsSeeReceivers(t *testing.T) {
 		token := bearer(w.token(role, "shop", role).Token)
 		w.a.ask("GET", "/v1/scopes/shop", "", token).want(200, want).want(200, "secret://shop-key")
 		w.a.ask("POST", "/v1/jobs:apply", scope, token, inYAML).want(200, `"action":"none"`)
-		if plan := w.a.ask("POST", "/v1/jobs:plan", "{scope: shop, run_as: any}", token, inYAML).want(200, ""); role == "write" && strings.Contains(plan.body, "hidden") {
+	}
+	for role, status := range map[string]int{"read": 200, "write": 403} {
+		token := bearer(w.token("plans-"+role, "shop", role).Token)
+		if plan := w.a.ask("POST", "/v1/jobs:plan", "{scope: shop, run_as: any}", token, inYAML).want(status, ""); strings.Contains(plan.body, "hidden") {
 			t.Error(plan.body)
 		}
 	}

@@ -93,10 +93,11 @@ func (a *API) dispatch(c *call) error {
 		return a.opts.NoCluster
 	}
 	if c.op.needs != public && !c.who.Forwarded {
-		if !a.requests.TryAcquire(1) {
-			return c.overloaded("%s is already serving %d requests, the maximum: try another member or retry soon", a.self, maxRequests)
+		give := a.requests.take(c.who)
+		if give == nil {
+			return c.overloaded("%s is already serving %d requests, the maximum%s: try another member or retry soon", a.self, maxRequests, c.who.ofPool())
 		}
-		defer a.requests.Release(1)
+		defer give()
 		if !a.shares.take(c.who) {
 			return c.overloaded("%s already has %d open requests on %s, the maximum for one token: close some, or use another token", c.who.Name, maxShare, a.self)
 		}

@@ -90,7 +90,7 @@ func checkLogin(c *call) error {
 func showSession(c *call) error {
 	c.w.Header().Set("Cache-Control", "no-store")
 	s := api.Session{
-		Name: c.who.Name, Way: c.who.Way, Tokens: !c.api.Gate.isOpen(),
+		Name: c.who.Name, Person: c.who.Person, Way: c.who.Way, LogoutURL: c.logoutURL(), Tokens: !c.api.Gate.isOpen(),
 		Cookie: !c.who.until.IsZero(), ExpiresAt: earliest(c.who.until, c.who.expires).UTC().Truncate(time.Second),
 		Member: c.api.self, Clear: isPlaintext(c.r),
 	}

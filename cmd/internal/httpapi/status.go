@@ -45,7 +45,9 @@ var statusRoutes = []operation{{
 	handler:     plain(dismissDropped),
 }}
 
-func showStatus(c *call) error   { return c.reply(c.api.reporter.Status(c.client()), nil) }
+func showStatus(c *call) error {
+	return c.reply(c.withLoginWarnings(c.api.reporter.Status(c.client())), nil)
+}
 func showOverview(c *call) error { return c.reply(c.api.reporter.Overview(c.client())) }
 
 func listDropped(c *call) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Each problem is one sentence, on any member.
@@ -107,11 +108,17 @@ func (e elsewhere) Standing() gateway.Standing {
 
 // Ask treats jobs that never ran as unplaced, since no time passes here in which they could become so.
 func (e elsewhere) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-	if r.GetListJobs().GetStatus() == "unplaced" {
-		r = proto.CloneOf(r)
-		r.GetListJobs().Status = "untriggered"
+	response, err := e.member.Ask(ctx, r)
+	if err == nil && r.GetAttention() != nil {
+		idle, _ := e.member.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Status: "untriggered"}}})
+		response = proto.CloneOf(response)
+		for _, v := range idle.GetJobs() {
+			concern := store.ConcernOf(v.GetState(), "unplaced", time.Now().Add(-time.Second))
+			concern.SinceNs = concern.AtNs
+			response.Concerns = append(response.Concerns, concern)
+		}
 	}
-	return e.member.Ask(ctx, r)
+	return response, err
 }
 
 func (e elsewhere) get(path string) reply {
@@ -245,7 +252,7 @@ func TestStatusOfJobsThatFindNoMember(t *testing.T) {
 	alone := []api.Member{{Name: "a", Status: api.MemberAlive, Server: true, Tags: map[string]string{"dc": "dc1"}}}
 	s := elsewhere{w.a, "a", alone}.status()
 	why := "no member has gpu=yes; a has no gpu"
-	if want := []string{"job render did not run at its last due time: " + why}; !slices.Equal(s.Problems, want) || !slices.Equal(s.Unplaced, []api.UnplacedJob{{Job: "render", Why: why}}) {
+	if want := []string{"job render did not run at its last due time: " + why + "; start a member that can run it, or edit the job: orrery job export render"}; !slices.Equal(s.Problems, want) || !slices.Equal(s.Unplaced, []api.UnplacedJob{{Job: "render", Why: why}}) {
 		t.Errorf("%q, want %q; unplaced are %+v", s.Problems, want, s.Unplaced)
 	}
 }
@@ -264,8 +271,8 @@ func TestStatusTruncatesLists(t *testing.T) {
 	s := elsewhere{w.a, "a", free}.status()
 	problems := strings.Join(s.Problems, "\n")
 	for part, times := range map[string]int{
-		"creating and changing jobs is paused: run orrery resume --writes to continue": 1, "exit code 1": 5, "2 more jobs failed: see orrery job list --status failed": 1,
-		"did not run at its last due time: all members were unavailable or full; one is available now": 5, "2 more jobs found no member: see orrery job list --status unplaced": 1,
+		"creating and changing jobs is paused: run orrery resume --writes to continue": 1, "exit code 1": 5, "2 more jobs failed: see orrery job list --status attention": 1,
+		"ago: all members were unavailable or full; one is available now": 5, "2 more jobs missed a run: see orrery job list --status attention": 1,
 	} {
 		if n := strings.Count(problems, part); n != times {
 			t.Errorf("%d times %q, want %d:\n%s", n, part, times, problems)

@@ -36,6 +36,10 @@ type TestRun func(ctx context.Context, run *orrerypb.RunAttempt, each func(spool
 // maxTestRuns limits concurrent test runs on a member. It is small because they use no slots.
 const maxTestRuns = 4
 
+// argumentsGuard is a parameter that no job has. It goes with the test of a container that has args or an entrypoint:
+// an earlier release, which would run the image's own command, refuses and quotes it.
+const argumentsGuard = "upgrade this member for args"
+
 type testJobParams struct {
 	Member string            `query:"member" doc:"member to run it on; default any member that matches the job"`
 	Params map[string]string `query:"params" doc:"value of a parameter"`
@@ -57,6 +61,9 @@ func testJob(c *call, q testJobParams) error {
 	if err != nil {
 		return err
 	}
+	if c.who.Forwarded {
+		delete(q.Params, argumentsGuard)
+	}
 	test, err := runs.NewTest(client, k, job.Job, q.Params)
 	if err != nil {
 		return err
@@ -73,10 +80,15 @@ func testJob(c *call, q testJobParams) error {
 		if member != c.api.self {
 			c.r.Body, c.r.ContentLength = io.NopCloser(bytes.NewReader(text.Bytes)), int64(len(text.Bytes))
 			c.w.Header().Del("Warning") // the other member repeats them
+			if job.HasArguments() {
+				query := c.r.URL.Query()
+				query.Set("params["+argumentsGuard+"]", "1")
+				c.r.URL.RawQuery = query.Encode()
+			}
 			return forward(c, member, "the test run belongs on "+member)
 		}
 	}
-	if err := test.CheckMember(c.api.backend.Self()); err != nil {
+	if err := test.Confine(c.api.backend.Self()); err != nil {
 		return err
 	}
 	return runTest(c, test.Attempt)
@@ -87,10 +99,11 @@ func runTest(c *call, run *orrerypb.RunAttempt) error {
 	if c.api.opts.TestRun == nil {
 		return orrery.Errorf(orrery.Unavailable, "%s cannot start test runs", c.api.self)
 	}
-	if !c.api.testRuns.TryAcquire(1) {
-		return c.overloaded("%s already has %d test runs, the maximum: retry when one has ended", c.api.self, maxTestRuns)
+	give := c.api.testRuns.take(c.who)
+	if give == nil {
+		return c.overloaded("%s already has %d test runs, the maximum%s: retry when one has ended", c.api.self, maxTestRuns, c.who.ofPool())
 	}
-	defer c.api.testRuns.Release(1)
+	defer give()
 	events := c.events()
 	defer events.startHeartbeats()()
 	if events.send("start", "", api.TestRunStart{Job: run.GetJob(), Member: c.api.self, Timeout: time.Duration(run.GetTimeoutNs()).Seconds()}) != nil {

@@ -109,12 +109,16 @@ func revokeToken(c *call) error {
 }
 
 type revokeParams struct {
-	By string `query:"by" doc:"a person, or the name of a token of the configuration; required"`
+	By string `query:"by" doc:"any name that a person has had, the person as in the list of tokens, or the name of a token of the configuration; required"`
 }
 
 func revokeTokensBy(c *call, q revokeParams) error {
 	if q.By == "" {
 		return orrery.Invalidf("by: missing: expected the person whose tokens and logins to revoke")
 	}
-	return c.reply(c.client().RevokeTokensBy(q.By))
+	revoked, err := c.client().RevokeTokensBy(q.By)
+	if !c.who.IsAdmin() {
+		c.warn("this reaches only the tokens of the scopes that you administer: no login, and no token of another scope")
+	}
+	return c.reply(revoked, err)
 }

@@ -18,11 +18,11 @@ func TestWhyUsesTheVersionThatRan(t *testing.T) {
 	why := func() api.Why {
 		return as[api.Why](w.b.ask("GET", "/v1/executions/1/why", "", with("read")).want(200, ""))
 	}
-	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1." || got.Rule != "retries: 0" {
+	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1. It was started by writer." || got.Rule != "retries: 0" {
 		t.Errorf("after it was edited: %+v", got)
 	}
 	w.a.ask("DELETE", "/v1/jobs/a", "", with("write")).want(200, "")
-	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1." || got.Rule != "" {
+	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1. It was started by writer." || got.Rule != "" {
 		t.Errorf("after it was deleted: %+v", got)
 	}
 }
@@ -78,7 +78,7 @@ func TestWhyOfAManualRun(t *testing.T) {
 	}
 	w.a.ask("POST", "/v1/jobs/a/run", "", with("write")).want(200, "")
 	eventually(t, "it failed", func() bool { return why().State == "failed" })
-	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1." || got.Execution != "1" {
+	if got := why(); got.Text != "Attempt 1 of 1 failed on a with exit code 1. It was started by writer." || got.Execution != "1" {
 		t.Errorf("after it ran: %+v", got)
 	}
 }

@@ -396,7 +396,7 @@ func (m *member) holdAgainstDocument(method, path string, r reply) {
 	m.t.Helper()
 	doc := httpapi.Document()
 	kind := r.header.Get("Content-Type")
-	if !strings.Contains(kind, "json") || strings.Contains(kind, "ndjson") || path == "/openapi.json" {
+	if !strings.Contains(kind, "json") || strings.Contains(kind, "ndjson") || path == "/openapi.json" || path == "/definitions.schema.json" {
 		return
 	}
 	for template, item := range doc.Paths {

@@ -256,7 +256,8 @@ func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event
 // culprit returns the execution that a problem is about, or nil if there is none.
 func (s *Sender) culprit(ctx context.Context, job *orrerypb.JobState, event orrery.News) (*orrerypb.ExecutionRecord, error) {
 	if event == orrery.NewsFailure {
-		return s.record(ctx, &orrerypb.Notification{Execution: job.GetLastFailure()})
+		record, _, err := s.record(ctx, &orrerypb.Notification{Execution: job.GetLastFailure()})
+		return record, err
 	}
 	slow := event == orrery.NewsSlow
 	if event == orrery.NewsLate || !slow && job.GetMissedNs() == 0 { // without MissedNs, notifications were off

@@ -23,6 +23,13 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 		Cause: orrery.CauseKind(record.GetCause()).String(), Due: wire.Time(record.GetDueNs()), StartTime: wire.Time(record.GetStartedNs()),
 	}
 	e.Date = orrery.Date(record.GetDate()).String()
+	booked := record
+	if n.GetRecord().GetBooking() != "" { // also that of the run that it repairs or follows
+		booked = n.GetRecord()
+	}
+	if e.Key = booked.GetBooking(); orrery.IsFileKey(e.Key) {
+		e.File = booked.GetSource()
+	}
 	if f := n.GetForecast(); f != nil {
 		e.Date, e.Due, e.FinishBy, e.ExpectedEnd = orrery.Date(f.GetDate()).String(), wire.Time(f.GetDueNs()), wire.Time(f.GetByNs()), wire.Time(f.GetExpectedNs())
 		e.Path = strings.Join(f.GetPath(), " → ")
@@ -45,6 +52,22 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 	}
 	e.Report = dkronReport(e, record)
 	return e
+}
+
+// valuesOf returns the values of a notification's run, or nil. Without those that the state shows, as
+// the execution is no longer kept, it returns the given ones.
+func valuesOf(n *orrerypb.Notification, shown []*orrerypb.Value) *orrery.Values {
+	var all orrery.Values
+	for _, v := range shown {
+		all = append(all, orrery.Value{Name: v.GetName(), Text: v.GetValue(), Secret: v.GetSecret()})
+	}
+	if all == nil {
+		all = wire.ToGiven(n.GetRecord().GetGiven()).List()
+	}
+	if all == nil {
+		return nil
+	}
+	return &all
 }
 
 // unknownExit is the exit code reported for a failure without one: the attempt was lost, or

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -49,7 +50,7 @@ func (r *report) where() string {
 
 // reportOf collects the data for a report. Its errors are temporary.
 func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*report, error) {
-	record, err := s.record(ctx, n)
+	notice, record, err := s.notice(ctx, n)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 		job, then = wire.ToJob(view.GetRecord().GetJob()), explain.JobThen(view, record)
 	}
 	r := &report{
-		Notice: noticeOf(n, record, s.cfg.Self), id: n.GetId(), uid: n.GetUid(), at: wire.Time(n.GetAtNs()),
+		Notice: notice, id: n.GetId(), uid: n.GetUid(), at: wire.Time(n.GetAtNs()),
 		event: eventOf(n), recovers: orrery.News(n.GetRecovers()),
 		owner: job.OwnerEmail, always: job.Notify.On == orrery.NotifyAlways,
 	}
@@ -213,6 +214,9 @@ func (r *report) line() string {
 		return oneLine(r.LateText(time.UTC), 300)
 	}
 	text := fmt.Sprintf("%s, execution %d", r.headline(), r.Execution)
+	if origin := cmp.Or(r.File, r.ValuesText(), r.Key); origin != "" {
+		text += " (" + oneLine(origin, 100) + ")"
+	}
 	if lines := strings.Split(strings.TrimSpace(plain(r.Output)), "\n"); r.event == orrery.NewsFailure && lines[len(lines)-1] != "" {
 		text += ": " + lines[len(lines)-1]
 	}
@@ -224,6 +228,7 @@ type message struct {
 	title  string // one line
 	good   bool
 	why    string
+	origin string   // the run's file or key, and its values; "": none
 	output string   // the last lines; "": none
 	others []string // one line each
 	link   string   // to the web interface; "": none
@@ -234,7 +239,7 @@ const maxOthers = 20
 
 // message formats a report. link is the public address of the API.
 func (r *report) message(others []string, link string) message {
-	m := message{title: r.headline(), good: !r.isProblem(), why: r.why, output: r.ownOutput(), link: r.link(link)}
+	m := message{title: r.headline(), good: !r.isProblem(), why: r.why, origin: r.origin(), output: r.ownOutput(), link: r.link(link)}
 	if len(others) > 0 {
 		m.title = fmt.Sprintf("%s, and %d more", m.title, len(others))
 	}
@@ -243,6 +248,23 @@ func (r *report) message(others []string, link string) message {
 		m.others = append(slices.Clone(m.others), fmt.Sprintf("and %d more", left))
 	}
 	return m
+}
+
+// maxOrigin bounds each line of an origin, which leaves room for the output in a chat message.
+const maxOrigin = 400
+
+// origin tells this run from others of its job: by its file or key, and its values.
+func (r *report) origin() string {
+	var lines []string
+	if r.File != "" {
+		lines = append(lines, oneLine("File: "+r.File, maxOrigin))
+	} else if r.Key != "" {
+		lines = append(lines, oneLine("Key: "+r.Key, maxOrigin))
+	}
+	if values := r.ValuesText(); values != "" {
+		lines = append(lines, cut("Values: "+values, maxOrigin))
+	}
+	return strings.Join(lines, "\n")
 }
 
 // ownOutput returns the end of the job's own output, without the exit status, which the field why already has.
@@ -270,7 +292,7 @@ func (r *report) link(address string) string {
 // body returns the message without its title.
 func (m message) body() string {
 	var parts []string
-	for _, part := range []string{m.why, m.section("Last output:", m.output), m.section("Also affected:", strings.Join(m.others, "\n")), m.link} {
+	for _, part := range []string{m.why, m.origin, m.section("Last output:", m.output), m.section("Also affected:", strings.Join(m.others, "\n")), m.link} {
 		if part != "" {
 			parts = append(parts, part)
 		}

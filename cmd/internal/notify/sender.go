@@ -134,6 +134,7 @@ type Sender struct {
 	receivers *receivers
 	batcher   *batcher
 	progress  progress
+	failures  failures
 	inFlight  chan struct{}
 
 	ctx    context.Context
@@ -174,7 +175,10 @@ func (s *Sender) clusterName() string {
 }
 
 // Reload replaces the configured receivers. Requests in progress are not affected.
-func (s *Sender) Reload(h Hooks) { s.hooks.Store(&h) }
+func (s *Sender) Reload(h Hooks) {
+	s.hooks.Store(&h)
+	s.failures.forgetConfigured()
+}
 
 // Close cancels requests in progress; the next leader repeats them.
 func (s *Sender) Close() {
@@ -217,6 +221,7 @@ func (s *Sender) deliver(n *orrerypb.Notification) {
 		s.cfg.Log.Debug("notification not delivered", "job", n.GetJob(), "execution", n.GetExecution(), "kind", n.GetKind(), "error", err)
 	}
 	if s.ctx.Err() == nil {
+		s.failures.record(n, done, time.Now())
 		s.cfg.Deliver(done)
 	}
 }
@@ -324,7 +329,7 @@ func (s *Sender) recordResult(name string, ticket int, err error, pause time.Dur
 }
 
 func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook orrery.Webhook) (*http.Request, error) {
-	record, err := s.record(ctx, n)
+	notice, _, err := s.notice(ctx, n)
 	if err != nil {
 		return nil, err
 	}
@@ -332,7 +337,7 @@ func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook orr
 	if err != nil {
 		return nil, err
 	}
-	hook, err = hook.FillSecrets(noticeOf(n, record, s.cfg.Self), secrets)
+	hook, err = hook.FillSecrets(notice, secrets)
 	if err != nil {
 		return nil, err
 	}
@@ -373,22 +378,30 @@ func newRequest(ctx context.Context, hook orrery.Webhook) (*http.Request, error)
 	return request, nil
 }
 
-// record returns the execution, or nil if it is no longer kept.
-func (s *Sender) record(ctx context.Context, n *orrerypb.Notification) (*orrerypb.ExecutionRecord, error) {
+// record returns the execution and its values, or nil if it is no longer kept.
+func (s *Sender) record(ctx context.Context, n *orrerypb.Notification) (*orrerypb.ExecutionRecord, []*orrerypb.Value, error) {
 	response, err := s.cfg.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_GetExecution{
 		GetExecution: &orrerypb.GetExecutionRequest{Id: n.GetExecution()},
 	}})
 	if err != nil {
-		return nil, fmt.Errorf("read execution %d: %s", n.GetExecution(), err) // never final, whatever its code
+		return nil, nil, fmt.Errorf("read execution %d: %s", n.GetExecution(), err) // not wrapped, so delivery is retried after any error
 	}
 	switch answer := response.GetAnswer(); {
 	case len(response.GetExecutions()) == 1:
-		return response.GetExecutions()[0], nil
+		return response.GetExecutions()[0], response.GetValues(), nil
 	case orrery.Code(answer.GetCode()) == orrery.NotFound:
-		return nil, nil
+		return nil, nil, nil
 	default:
-		return nil, fmt.Errorf("read execution %d: %s", n.GetExecution(), answer.GetText())
+		return nil, nil, fmt.Errorf("read execution %d: %s", n.GetExecution(), answer.GetText())
 	}
+}
+
+// notice returns the template data for a notification, and its execution if that is still kept.
+func (s *Sender) notice(ctx context.Context, n *orrerypb.Notification) (orrery.Notice, *orrerypb.ExecutionRecord, error) {
+	record, values, err := s.record(ctx, n)
+	notice := noticeOf(n, record, s.cfg.Self)
+	notice.Values = valuesOf(n, values)
+	return notice, record, err
 }
 
 // secrets decrypts the secrets in a webhook. Errors are never final, as secrets can be set

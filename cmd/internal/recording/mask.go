@@ -26,7 +26,9 @@ var maskedFields = map[protoreflect.FullName]bool{
 	"orrery.v1.Result.output": true, "orrery.v1.Parent.output": true, "orrery.v1.PingRequest.output": true,
 	"orrery.v1.RunAttempt.secrets": true, "orrery.v1.Notification.secrets": true, "orrery.v1.PutSecret.sealed": true, "orrery.v1.SecretRecord.sealed": true,
 	"orrery.v1.SecretView.sealed": true, "orrery.v1.Values.sealed": true, "orrery.v1.JobTrigger.options": true, "orrery.v1.WatchedTrigger.secrets": true,
-	"orrery.v1.Scope.notify": true,
+	"orrery.v1.Scope.notify": true, "orrery.v1.Body.content": true,
+	"orrery.v1.Handed.output": true, "orrery.v1.Handed.stdout": true, "orrery.v1.Handed.sealed": true, "orrery.v1.Parent.stdout": true,
+	"orrery.v1.Repair.sealed": true, "orrery.v1.ExecutionRecord.sealed_results": true,
 }
 
 // maybeSecretFields lists the message fields whose values are masked only if they look like secrets.
@@ -92,6 +94,8 @@ func maskerOf(in, name string) masker {
 		if name == "Results" {
 			return maskNote
 		}
+	case "orrery.Handed":
+		return maskOption
 	case "orrery.Given":
 		if name == "Sealed" {
 			return maskOption

@@ -9,11 +9,12 @@ import (
 )
 
 // stat describes a file. These systems have no ctime.
-func stat(path string) (file actors.File, regular bool, err error) {
+func stat(path string) (file foundFile, regular bool, err error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return file, false, err
 	}
 	modified := info.ModTime().UTC()
-	return actors.File{Path: path, Size: info.Size(), Modified: modified, Changed: modified}, info.Mode().IsRegular(), nil
+	file.File = actors.File{Path: path, Size: info.Size(), Modified: modified, Changed: modified}
+	return file, info.Mode().IsRegular(), nil
 }

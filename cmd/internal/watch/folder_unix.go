@@ -11,13 +11,9 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// clockTick is how far the kernel's stamps on files may lag. A file that arrives right after its
-// trigger must not look older.
-const clockTick = 10 * time.Millisecond
-
 // stat describes a file. It opens a regular one if it may: only then does a network drive refresh
 // its cached size.
-func stat(path string) (file actors.File, regular bool, err error) {
+func stat(path string) (file foundFile, regular bool, err error) {
 	var s unix.Stat_t
 	if err = unix.Stat(path, &s); err == nil && s.Mode&unix.S_IFMT == unix.S_IFREG {
 		if fd, denied := unix.Open(path, unix.O_RDONLY|unix.O_NONBLOCK|unix.O_NOCTTY|unix.O_CLOEXEC, 0); denied == nil {
@@ -28,6 +24,7 @@ func stat(path string) (file actors.File, regular bool, err error) {
 	if err != nil {
 		return file, false, &fs.PathError{Op: "stat", Path: path, Err: err}
 	}
-	file = actors.File{Path: path, Size: s.Size, Modified: time.Unix(s.Mtim.Unix()).UTC(), Changed: time.Unix(s.Ctim.Unix()).Add(clockTick).UTC()}
+	file.inode, file.device, file.born = uint64(s.Ino), uint64(s.Dev), birthOf(path)
+	file.File = actors.File{Path: path, Size: s.Size, Modified: time.Unix(s.Mtim.Unix()).UTC(), Changed: time.Unix(s.Ctim.Unix()).Add(clockTick).UTC()}
 	return file, s.Mode&unix.S_IFMT == unix.S_IFREG, nil
 }

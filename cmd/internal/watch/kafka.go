@@ -10,9 +10,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -27,6 +25,7 @@ func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues)
 	}
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
+	health := &kafkaHealth{subscription: s, topic: o.Text("topic")}
 	client, err := kgo.NewClient(append(options, kgo.WithContext(life))...)
 	if err != nil {
 		return err
@@ -37,11 +36,10 @@ func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues)
 		_ = client.CommitMarkedOffsets(life)
 		client.Close()
 	}()
-	check := func() error { return checkTopic(ctx, client, o.Text("topic")) }
+	check := func() error { return health.check(ctx, client) }
 	if err := check(); err != nil {
 		return err
 	}
-	s.listening()
 	for err == nil {
 		poll, cancel := context.WithTimeout(ctx, checkEvery)
 		fetches := client.PollRecords(poll, 1)
@@ -56,22 +54,11 @@ func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues)
 			}
 			client.MarkCommitRecords(r)
 		}
-		if err = fetches.Err(); errors.Is(err, context.DeadlineExceeded) {
+		if err = fetches.Err(); errors.Is(err, context.DeadlineExceeded) || err == nil && time.Since(health.checked) > checkEvery {
 			err = check()
 		}
 	}
 	return err
-}
-
-// checkTopic asks for a topic. The library would wait for it, and for a broker, in silence.
-func checkTopic(ctx context.Context, client *kgo.Client, topic string) error {
-	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
-	defer cancel()
-	answer, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}).RequestWith(ctx, client)
-	if err != nil || len(answer.Topics) == 0 {
-		return err
-	}
-	return kerr.ErrorForCode(answer.Topics[0].ErrorCode)
 }
 
 func kafkaOptions(s *subscription, o *orrery.OptionValues) ([]kgo.Opt, error) {
@@ -79,7 +66,7 @@ func kafkaOptions(s *subscription, o *orrery.OptionValues) ([]kgo.Opt, error) {
 	var secure *tls.Config
 	options := []kgo.Opt{
 		kgo.ClientID("orrery"), kgo.SeedBrokers(o.Servers("brokerAddress")...), kgo.RequestRetries(2),
-		kgo.ConsumeTopics(topic), kgo.ConsumerGroup(s.group(topic)), kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(s.start().UnixMilli())),
+		kgo.ConsumeTopics(topic), kgo.ConsumerGroup(s.group(topic)), kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(start(s.trigger.GetSinceNs()).UnixMilli())),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxBytes(1 << 20), // it books one at a time
 		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(time.Second), kgo.SessionTimeout(3 * checkEvery),
 		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) {

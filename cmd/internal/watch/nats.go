@@ -3,30 +3,102 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// listenToNATS pulls messages from a durable consumer of the stream that has the subject.
+// listenToNATS pulls messages from a durable consumer in each stream that has the subject.
 func listenToNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
 	conn, err := connectNATS(ctx, s, o)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	consumer, err := natsConsumer(ctx, s, conn, o.Text("subject"))
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(brokerTimeout))
 	if err != nil {
 		return err
 	}
-	s.listening()
+	l := &natsListener{subscription: s, js: js, subject: o.Text("subject"), reading: map[string]bool{}, turn: make(chan struct{}, 1)}
+	l.turn <- struct{}{}
+	defer l.readers.Wait()
+	ctx, l.end = context.WithCancelCause(ctx)
+	defer l.end(nil)
+	tick := time.NewTicker(checkEvery)
+	defer tick.Stop()
+	for {
+		if err := l.readNewStreams(ctx); err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-tick.C:
+		}
+	}
+}
+
+// natsListener is a subscription to a subject. It has a goroutine for each stream, and ends when any of them fails.
+type natsListener struct {
+	*subscription
+	js      jetstream.JetStream
+	subject string
+	reading map[string]bool // by stream
+	readers sync.WaitGroup
+	turn    chan struct{} // empty while a reader's message is with the Watcher
+	end     context.CancelCauseFunc
+}
+
+// readNewStreams begins to read the streams that have the subject and are not read yet. One that cannot be read does not
+// stop the others.
+func (l *natsListener) readNewStreams(ctx context.Context) error {
+	names, err := natsStreams(ctx, l.js, l.subject)
+	if err != nil {
+		return err
+	}
+	var problem error
+	var readers []func()
+	for _, name := range names {
+		if l.reading[name] {
+			continue
+		}
+		stream, err := l.js.Stream(ctx, name)
+		var consumer jetstream.Consumer
+		if err == nil {
+			consumer, err = l.consumer(ctx, stream)
+		}
+		if problem = cmp.Or(problem, err); err == nil {
+			l.reading[name] = true
+			readers = append(readers, func() { l.end(l.read(ctx, consumer, isWorkQueue(stream))) })
+		}
+	}
+	if len(l.reading) == 0 {
+		return problem
+	}
+	l.report(problem)
+	for _, read := range readers {
+		l.readers.Go(read)
+	}
+	return nil
+}
+
+// read books the messages of one stream. Those of a work queue run however old they are: no other consumer would get them.
+func (l *natsListener) read(ctx context.Context, consumer jetstream.Consumer, workQueue bool) error {
+	var filteredUntil time.Time // older messages are only there because the consumer began early, for a former subject
+	if !workQueue && l.trigger.GetFormer() != nil {
+		filteredUntil = consumer.CachedInfo().Created
+	}
 	for ctx.Err() == nil {
 		pull, cancel := context.WithTimeout(ctx, checkEvery)
 		m, err := consumer.Next(jetstream.FetchContext(pull))
@@ -34,7 +106,7 @@ func listenToNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) 
 		if errors.Is(err, nats.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) {
 			_, err = consumer.Info(ctx)
 		} else if err == nil {
-			err = bookFromNATS(ctx, s, m)
+			err = l.take(ctx, m, filteredUntil)
 		}
 		if err != nil {
 			return err
@@ -43,20 +115,27 @@ func listenToNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) 
 	return ctx.Err()
 }
 
-func bookFromNATS(ctx context.Context, s *subscription, m jetstream.Msg) error {
+// take books a message and acknowledges it.
+func (l *natsListener) take(ctx context.Context, m jetstream.Msg, filteredUntil time.Time) error {
 	stored, err := m.Metadata()
 	if err != nil {
 		return err
 	}
-	err = s.book(ctx, message{
-		id:     fmt.Sprintf("%s:%d:%d", stored.Stream, stored.Sequence.Stream, stored.Timestamp.UnixNano()), // a stream that is created again counts from 1
-		source: fmt.Sprintf("message %d of %s", stored.Sequence.Stream, m.Subject()),
-		body:   m.Data(),
-	}, m.InProgress)
+	if stored.Timestamp.Before(filteredUntil) && stored.Timestamp.Before(actors.WatchedSince(l.trigger, m.Subject())) {
+		return m.Ack()
+	}
+	if err = await(ctx, l.turn, m.InProgress); err == nil {
+		err = l.book(ctx, message{
+			id:     fmt.Sprintf("%s:%d:%d", stored.Stream, stored.Sequence.Stream, stored.Timestamp.UnixNano()), // a stream that is created again counts from 1
+			source: fmt.Sprintf("message %d of %s", stored.Sequence.Stream, m.Subject()),
+			body:   m.Data(),
+		}, m.InProgress)
+	}
 	if err != nil {
 		_ = m.Nak() // otherwise it comes again after AckWait
-		return err
+		return err  // with the turn, so that no other message gets its Ack
 	}
+	l.turn <- struct{}{}
 	return m.Ack()
 }
 
@@ -94,32 +173,4 @@ type natsDialer struct {
 func (d *natsDialer) Dial(_, address string) (conn net.Conn, err error) {
 	conn, d.err = d.s.dial(d.ctx, address)
 	return conn, d.err
-}
-
-// natsConsumer finds or creates the job's consumer. The server deletes one that is left unused.
-func natsConsumer(ctx context.Context, s *subscription, conn *nats.Conn, subject string) (jetstream.Consumer, error) {
-	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(brokerTimeout))
-	if err != nil {
-		return nil, err
-	}
-	name, err := js.StreamNameBySubject(ctx, subject)
-	if errors.Is(err, jetstream.ErrStreamNotFound) || errors.Is(err, nats.ErrNoResponders) {
-		return nil, errors.New("no JetStream stream has this subject; create one, as NATS keeps no other messages")
-	} else if err != nil {
-		return nil, err
-	}
-	stream, err := js.Stream(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	config := jetstream.ConsumerConfig{
-		Durable: s.group(subject), FilterSubject: subject, AckPolicy: jetstream.AckExplicitPolicy, AckWait: 3 * checkEvery, InactiveThreshold: orrery.BookingKept,
-	}
-	if consumer, err := stream.Consumer(ctx, config.Durable); !errors.Is(err, jetstream.ErrConsumerNotFound) {
-		return consumer, err
-	}
-	if stream.CachedInfo().Config.Retention != jetstream.WorkQueuePolicy { // a work queue only holds unacknowledged messages
-		config.DeliverPolicy, config.OptStartTime = jetstream.DeliverByStartTimePolicy, new(s.start().UTC())
-	}
-	return stream.CreateConsumer(ctx, config)
 }

@@ -6,7 +6,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 
@@ -41,13 +43,9 @@ func listenToRabbitMQ(ctx context.Context, s *subscription, o *orrery.OptionValu
 	if err != nil {
 		return err
 	}
-	s.listening()
+	s.report(nil)
 	for d := range deliveries { // until the connection ends, as it does after ctx
-		m := message{id: queue + ":" + d.MessageId, source: "message " + d.MessageId + " of " + queue, body: d.Body}
-		if d.MessageId == "" { // a redelivery cannot be distinguished from a new message
-			m.id, m.source = m.id+rand.Text(), "a message of "+queue
-		}
-		if err := s.book(ctx, m, hold); err != nil {
+		if err := s.book(ctx, fromRabbitMQ(queue, d), hold); err != nil {
 			return err
 		}
 		if d.Ack(false) != nil {
@@ -55,6 +53,21 @@ func listenToRabbitMQ(ctx context.Context, s *subscription, o *orrery.OptionValu
 		}
 	}
 	return cmp.Or(hold(), errors.New("the server has ended the subscription; the queue may have been deleted"))
+}
+
+// fromRabbitMQ names a message by its id and content. The id is the publisher's, and some use one for all events of an order.
+func fromRabbitMQ(queue string, d amqp.Delivery) message {
+	_, counted := d.Headers["x-delivery-count"] // by a quorum queue
+	counted = counted && d.Redelivered
+	if d.MessageId == "" { // a redelivery cannot be distinguished from a new message
+		return message{id: queue + ":" + rand.Text(), source: "a message of " + queue, body: d.Body, counted: counted}
+	}
+	content := sha256.Sum256(fmt.Appendf(nil, "%q %q %s", d.RoutingKey, d.Type, d.Body))
+	m := message{id: fmt.Sprintf("%s:%s:%.8x", queue, d.MessageId, content), source: "message " + d.MessageId + " of " + queue, body: d.Body, counted: counted}
+	if d.Redelivered {
+		m.formerID = queue + ":" + d.MessageId
+	}
+	return m
 }
 
 func connectRabbitMQ(ctx context.Context, s *subscription, o *orrery.OptionValues) (*amqp.Connection, error) {

@@ -17,7 +17,7 @@ func TestAFolderIsReadAsTheUserOfTheScope(t *testing.T) {
 	must(0, os.WriteFile(dir+"/a.csv", nil, 0o644))
 	must(0, os.Chown(dir, 65534, 65534)) // only nobody may enter
 	answers := make(chan any, 1)
-	s := New(Config{RunAs: "nobody,daemon", Deliver: func(msg any) { answers <- msg }})
+	s := New(Config{Dir: t.TempDir(), RunAs: "nobody,daemon", Deliver: func(msg any) { answers <- msg }})
 	for ref, user := range []string{"nobody", "daemon", "bin"} {
 		s.Scan(uint64(ref), dir+"/*.csv", &orrerypb.Confinement{Scope: "shop", User: user})
 		if got := (<-answers).(actors.Scanned); (len(got.Files) == 1) != (user == "nobody") || (got.Err == "") != (user == "nobody") {

@@ -5,6 +5,7 @@ package watch
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -37,9 +38,12 @@ const (
 type Config struct {
 	Network network.Network
 	Vault   *vault.Vault  // opens the secrets of triggers, and seals those of messages
+	Dir     string        // keeps when files have arrived; it is created in a folder that exists
 	RunAs   string        // folders and certificates are read with this user's permissions; "": the agent's
 	Cluster func() string // its id, which keeps the subscriptions of clusters apart
 	Deliver func(msg any) // to the Watcher; must not block
+
+	stallsAfter time.Duration // for tests; 0: kafkaStallsAfter
 }
 
 // Sources implements [actors.Sources]. No method blocks, except Stop.
@@ -49,12 +53,12 @@ type Sources struct {
 
 	mu            sync.Mutex
 	subscriptions map[uint64]*subscription
-	scanned       map[uint64][]actors.File // the last answer for each ref
+	scans         map[uint64]*series
 }
 
 // New returns sources that watch nothing yet.
 func New(cfg Config) *Sources {
-	return &Sources{cfg: cfg, subscriptions: map[uint64]*subscription{}, scanned: map[uint64][]actors.File{}}
+	return &Sources{cfg: cfg, subscriptions: map[uint64]*subscription{}, scans: map[uint64]*series{}}
 }
 
 // broker runs a subscription until it fails or ctx ends. It never returns nil.
@@ -67,6 +71,9 @@ type subscription struct {
 	trigger *orrerypb.WatchedTrigger
 	acked   chan struct{}
 	cancel  context.CancelFunc
+
+	masks    *strings.Replacer // of its secrets
+	reported any               // see report
 }
 
 // Listen implements [actors.Sources].
@@ -100,7 +107,7 @@ func (s *Sources) Close(ref uint64) {
 		sub.cancel()
 	}
 	delete(s.subscriptions, ref)
-	delete(s.scanned, ref)
+	delete(s.scans, ref)
 }
 
 // Stop ends all subscriptions and waits for them. It does not wait for scans, which may hang.
@@ -109,6 +116,7 @@ func (s *Sources) Stop() {
 	for _, sub := range s.subscriptions {
 		sub.cancel()
 	}
+	clear(s.scans)
 	s.mu.Unlock()
 	s.listeners.Wait()
 }
@@ -140,24 +148,48 @@ func (s *subscription) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	err = brokers[t.Kind](ctx, s, set.Read(options))
-	if malformed := (*url.Error)(nil); errors.As(err, &malformed) { // its text has the password
-		return errors.New("url: malformed")
-	}
-	return errors.New(strings.NewReplacer(masks...).Replace(err.Error()))
+	s.masks = strings.NewReplacer(masks...)
+	return errors.New(s.withoutSecrets(brokers[t.Kind](ctx, s, set.Read(options))))
 }
 
-func (s *subscription) listening() { s.Deliver(actors.Listening{Ref: s.ref}) }
+func (s *subscription) withoutSecrets(err error) string {
+	if malformed := (*url.Error)(nil); errors.As(err, &malformed) { // its text has the password
+		return "url: malformed"
+	}
+	return s.masks.Replace(err.Error())
+}
+
+// report tells the Watcher that the subscription works, or why it may miss messages, unless that is what it said last.
+func (s *subscription) report(problem error) {
+	var state any = actors.Listening{Ref: s.ref}
+	if problem != nil {
+		state = actors.ListenStalled{Ref: s.ref, Err: s.withoutSecrets(problem)}
+	}
+	if state != s.reported {
+		s.reported = state
+		s.Deliver(state)
+	}
+}
 
 // message is what a broker delivered.
 type message struct {
 	id     string // the same for each delivery, and for no other message
 	source string // names it for users
 	body   []byte
+
+	counted  bool   // see [actors.MessageArrived]
+	formerID string // under which a member of release 1.0.0 may have booked it; "": the same
 }
 
-// book hands a message to the Watcher, and returns nil once it is booked. Meanwhile it calls hold
-// every checkEvery, and returns its error.
+// keyOf returns the key of the booking for a message's id, or "" for none.
+func keyOf(id string) string {
+	if id != "" && orrery.CheckBookingKey(id) != nil {
+		return fmt.Sprintf("message-%.16x", sha256.Sum256([]byte(id)))
+	}
+	return id
+}
+
+// book hands a message to the Watcher, and returns nil once it is booked. For hold, see await.
 func (s *subscription) book(ctx context.Context, m message, hold func() error) error {
 	params := wire.ToParams(s.trigger.GetParams())
 	values, err := params.Extract(m.body)
@@ -167,16 +199,20 @@ func (s *subscription) book(ctx context.Context, m message, hold func() error) e
 	} else if given, err = params.Seal(values, s.Vault.Seal); err != nil {
 		return err
 	}
-	key := m.id
-	if orrery.CheckBookingKey(key) != nil {
-		key = fmt.Sprintf("message-%.16x", sha256.Sum256([]byte(key)))
-	}
-	s.Deliver(actors.MessageArrived{Ref: s.ref, Key: key, Source: strings.ToValidUTF8(m.source, "?"), Given: given})
+	s.Deliver(actors.MessageArrived{
+		Ref: s.ref, Key: keyOf(m.id), OtherKey: keyOf(m.formerID), Source: strings.ToValidUTF8(m.source, "?"), Given: given,
+		Counted: m.counted, Body: s.Vault.KeepBody(m.body, params, len(values)),
+	})
+	return await(ctx, s.acked, hold)
+}
+
+// await returns nil once it has received a signal. Meanwhile it calls hold every checkEvery, and returns its error.
+func await(ctx context.Context, signal <-chan struct{}, hold func() error) error {
 	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
 	for {
 		select {
-		case <-s.acked:
+		case <-signal:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
@@ -192,13 +228,22 @@ var notInGroupName = regexp.MustCompile(`[^\w-]+`)
 
 // group returns the name under which members share the messages of a topic. Edits of the job keep it.
 func (s *subscription) group(topic string) string {
-	identity := sha256.Sum256(fmt.Appendf(nil, "%s %d %s", s.Cluster(), s.trigger.GetUid(), topic))
-	return fmt.Sprintf("orrery-%s-%.4x", notInGroupName.ReplaceAllString(s.trigger.GetJob(), "_"), identity)
+	return s.groupPrefix() + groupIdentity(s.Cluster(), s.trigger.GetUid(), topic)
+}
+
+func groupIdentity(cluster string, uid uint64, topic string) string {
+	identity := sha256.Sum256(fmt.Appendf(nil, "%s %d %s", cluster, uid, topic))
+	return hex.EncodeToString(identity[:4])
+}
+
+// groupPrefix begins the groups of all jobs that have had this name.
+func (s *subscription) groupPrefix() string {
+	return "orrery-" + notInGroupName.ReplaceAllString(s.trigger.GetJob(), "_") + "-"
 }
 
 // start returns where a group begins that the broker does not know, or has forgotten.
-func (s *subscription) start() time.Time {
-	return time.Unix(0, max(s.trigger.GetSinceNs(), time.Now().Add(-actors.MaxSourceAge).UnixNano()))
+func start(sinceNs int64) time.Time {
+	return time.Unix(0, max(sinceNs, time.Now().Add(-actors.MaxSourceAge).UnixNano()))
 }
 
 func (s *subscription) readTLS(o *orrery.OptionValues, noVerify string) task.TLS {

@@ -1,11 +1,8 @@
 package watch
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -24,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/rabbitmqtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
@@ -56,11 +54,12 @@ type member struct {
 	t       *testing.T
 	answers chan any
 	ref     uint64
+	cluster string
 }
 
 func newMember(t *testing.T) *member {
-	m := &member{t: t, answers: make(chan any, 1000)}
-	m.Sources = New(Config{Network: network.System(), Vault: vault.New(make([]byte, 32)), Cluster: func() string { return "c" }, Deliver: func(msg any) { m.answers <- msg }})
+	m := &member{t: t, answers: make(chan any, 1000), cluster: "c"}
+	m.Sources = New(Config{Dir: t.TempDir(), Network: network.System(), Vault: vault.New(make([]byte, 32)), Cluster: func() string { return m.cluster }, Deliver: func(msg any) { m.answers <- msg }})
 	t.Cleanup(m.Stop)
 	return m
 }
@@ -151,36 +150,9 @@ func kafkaBroker(t *testing.T) testBroker {
 	}, func() { cluster.Close(); cluster = must(kfake.NewCluster(options...)) }}
 }
 
-// rabbitMQBroker starts Debian's RabbitMQ. It restarts by SIGKILL.
 func rabbitMQBroker(t *testing.T) testBroker {
-	const program = "/usr/lib/rabbitmq/bin/rabbitmq-server"
-	if _, err := os.Stat(program); err != nil {
-		longtest.Missing(t, "rabbitmq", "apt-get install rabbitmq-server")
-	}
-	dir, port, names := t.TempDir(), networktest.Port(t), networktest.Port(t)
-	env := append(os.Environ(), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+names,
-		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", "RABBITMQ_NODE_PORT="+port, "RABBITMQ_DIST_PORT="+networktest.Port(t),
-		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}",
-		"RABBITMQ_MNESIA_BASE="+dir+"/data", "RABBITMQ_LOGS=-", "RABBITMQ_LOG_BASE="+dir+"/log", "RABBITMQ_PID_FILE="+dir+"/pid",
-		"RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins", "RABBITMQ_CONFIG_FILE="+dir+"/none", "RABBITMQ_CONF_ENV_FILE=/dev/null")
-	start := func(port string, args ...string) (kill func()) {
-		ctx, cancel := context.WithCancel(t.Context())
-		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-		cmd.Env, cmd.Dir, cmd.SysProcAttr = env, dir, &syscall.SysProcAttr{Setpgid: true}
-		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-		must(0, cmd.Start())
-		kill = func() {
-			cancel()
-			_ = cmd.Wait()
-			eventually(t, "the end of "+args[0], func() bool { return !accepts(port) })
-		}
-		t.Cleanup(kill)
-		eventually(t, args[0], func() bool { return accepts(port) })
-		return kill
-	}
-	start(names, "epmd", "-address", "127.0.0.1", "-port", names) // the server would start one that outlives it
-	kill, sent := start(port, program), 0
-	url := "amqp://guest:guest@127.0.0.1:" + port + "/"
+	url, restart := rabbitmqtest.Start(t)
+	sent := 0
 	return testBroker{orrery.ExecutorRabbitMQ, map[string]string{"url": url, "queue.name": "orders"}, func(body string) {
 		conn := must(amqp.Dial(url))
 		defer conn.Close()
@@ -189,15 +161,7 @@ func rabbitMQBroker(t *testing.T) testBroker {
 		must(0, channel.Confirm(false))
 		sent++
 		must(channel.PublishWithDeferredConfirm("", "orders", true, false, amqp.Publishing{DeliveryMode: amqp.Persistent, MessageId: strconv.Itoa(sent), Body: []byte(body)})).Wait()
-	}, func() { kill(); kill = start(port, program) }}
-}
-
-func accepts(port string) bool {
-	conn, err := net.Dial("tcp", "127.0.0.1:"+port)
-	if err == nil {
-		conn.Close()
-	}
-	return err == nil
+	}, restart}
 }
 
 func TestEachMessageHasOneKeyWhoeverDies(t *testing.T) {
@@ -274,6 +238,45 @@ func eachMessageHasOneKey(t *testing.T, start func(*testing.T) testBroker) {
 		}
 		return repeated == 0
 	})
+}
+
+func TestMessagesOfRabbitMQMayShareAnID_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	b, m := rabbitMQBroker(t), newMember(t)
+	b.send(`{"n": 0}`) // with the id 1
+	conn := must(amqp.Dial(b.options["url"]))
+	defer conn.Close()
+	must(0, must(conn.Channel()).Publish("", "orders", true, false, amqp.Publishing{MessageId: "1", Body: []byte(`{"n": 1}`)}))
+	trigger := m.trigger(b.kind, b.options)
+	m.listen(trigger)
+	first := m.message(trigger)
+	m.listen(trigger)
+	again := m.message(trigger)
+	for ; again.Given.Values["n"] != "0"; again = m.message(trigger) { // the second may overtake the one that returns
+		m.listen(trigger)
+	}
+	m.Ack(m.ref)
+	if second := m.message(trigger); again.Key != first.Key || second.Key == first.Key || first.OtherKey != "" || again.OtherKey != "orders:1" {
+		t.Errorf("got %+v, then %+v, then %+v", first, again, second)
+	}
+}
+
+func TestAQuorumQueueCountsWhatComesBack_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	b, m := rabbitMQBroker(t), newMember(t)
+	conn := must(amqp.Dial(b.options["url"]))
+	defer conn.Close()
+	channel := must(conn.Channel())
+	must(channel.QueueDeclare("orders", true, false, false, false, amqp.Table{"x-queue-type": "quorum"}))
+	must(0, channel.Publish("", "orders", true, false, amqp.Publishing{Body: []byte(`{"n": 1}`)}))
+	trigger := m.trigger(b.kind, b.options)
+	for _, want := range []bool{false, true} {
+		if m.listen(trigger); m.message(trigger).Counted != want {
+			t.Errorf("want counted to be %t", want)
+		}
+	}
 }
 
 func TestAFailedSubscriptionSaysWhyWithoutSecrets(t *testing.T) {

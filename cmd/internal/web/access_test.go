@@ -19,7 +19,7 @@ import (
 // pages lists every page, with the data of demo.
 var pages = map[string]string{
 	"now": "", "jobs": "jobs", "job": "jobs/extract", "edit": "jobs/invoices/edit", "new": "new", "executions": "executions", "execution": "executions/1",
-	"calendar": "calendar", "rehearse": "rehearse", "cluster": "cluster",
+	"calendar": "calendar", "rehearse": "rehearse", "cluster": "cluster", "teams": "teams",
 }
 
 const drawn = `document.documentElement.dataset.ready === "yes" && !document.querySelector("main [aria-busy]")`

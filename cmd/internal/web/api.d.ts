@@ -1,5 +1,13 @@
 // What the API answers. Written by go test ./cmd/internal/httpapi -update
 
+export interface Acknowledgement {
+  by: string;
+  note?: string;
+  at: string;
+  /** if the problem goes on or happens again, it needs attention again from then */
+  until: string;
+}
+
 export interface Agent {
   /** name, version */
   agent: Record<string, string>;
@@ -20,13 +28,44 @@ export interface Attempt {
   late?: boolean;
 }
 
+export interface Attention {
+  job: string;
+  scope?: string;
+  owner?: string;
+  /** most urgent first */
+  kind: "late" | "paused" | "failed" | "missed" | "unplaced" | "stranded" | "waiting" | "trigger" | "notification";
+  /** a clause, such as: no ping arrived in time */
+  cause: string;
+  cure: Cure;
+  /** when it began; absent if that is unknown */
+  since?: string;
+  /** when it last happened; now if it goes on */
+  at: string;
+  /** the job's execution that shows it */
+  execution?: string;
+  /** last line of that execution's output */
+  last_line?: string;
+  /** absent unless the job's last run failed or was lost */
+  failing?: Streak | null;
+  /** latest runs, newest first; only in an overview */
+  recent?: Array<Run>;
+  /** other jobs that the same cure lets run */
+  stranded?: Array<string>;
+  /** the stranded jobs that a new run in place of the cure would leave waiting */
+  joins?: Array<string>;
+  /** absent unless somebody has acknowledged it */
+  acknowledged?: Acknowledgement | null;
+}
+
 export interface AuditRow {
   id: number;
   at: string | null;
   /** the person, or the name of the token; anonymous if none was required */
   who: string;
+  /** the provider's iss and sub, joined by #; unlike a name, it never changes */
+  person?: string;
   /** how the caller was authenticated */
-  way?: "login" | "token" | "proxy" | "configuration" | "key" | "anonymous";
+  way?: "login" | "token" | "pipeline" | "proxy" | "configuration" | "key" | "anonymous";
   /** scope of what was changed */
   scope?: string;
   /** client address */
@@ -99,12 +138,20 @@ export interface Booking {
   /** when it is due; once it has ended, when it ended */
   at: string;
   state: "waiting" | "started" | "succeeded" | "failed" | "lost" | "cancelled" | "skipped";
-  /** absent while it waits, or if it was cancelled */
+  /** its run, or the last repair of that; absent while it waits, or if it was cancelled */
   execution?: string;
-  /** only while it waits; afterwards its execution has them */
+  /** why its run did not succeed, as in an execution */
+  reason?: string;
+  /** why the values of its call, file or message do not fit the job */
+  error?: string;
+  /** while it waits, and after a run that did not succeed; otherwise its execution has them */
   values?: Array<Value>;
   /** the call, file or topic; absent if a user booked it */
   source?: string;
+  /** the kind of that source */
+  trigger?: "webhook" | "file" | "message";
+  /** who called the webhook, as in an execution */
+  caller?: string;
   /** member that has the file */
   member?: string;
   /** name of the API token */
@@ -123,9 +170,9 @@ export interface BulkDone {
 export interface BulkResult {
   job: string;
   done: boolean;
-  /** the job was already enabled or disabled */
+  /** the job was already enabled or disabled, or the retry of another job also cures it */
   unchanged?: boolean;
-  /** execution that run created */
+  /** execution that run or retry created */
   execution?: string;
   /** why the action failed */
   error?: string;
@@ -152,6 +199,8 @@ export interface ChainCell {
   exit_code: number;
   /** duration in seconds */
   took?: number;
+  /** number of other executions of the job in this run, such as one that was repaired; skipped ones do not count */
+  earlier?: number;
 }
 
 export interface ChainEdge {
@@ -184,7 +233,7 @@ export interface ChainNode {
 
 export interface ChainRow {
   name: string;
-  /** 0 for a job that needs no other job of the grid, otherwise one more than the deepest job it needs */
+  /** 0 for a job that follows no other job of the grid, otherwise one more than the deepest job that it needs or waits for */
   depth: number;
   /** start of the job's known history; earlier runs have no data for it */
   since?: string;
@@ -195,6 +244,8 @@ export interface ChainRun {
   root: string;
   /** when the earliest known execution of the run was created */
   at: string;
+  /** with by_date: the date that it ran for; absent for a run from before runs had dates */
+  date?: string;
   /** by job name; jobs that did not run are absent */
   executions: Record<string, ChainCell>;
 }
@@ -206,6 +257,8 @@ export interface ChainRuns {
   runs: Array<ChainRun>;
   /** more distant jobs are omitted */
   cut: boolean;
+  /** wait_for links some of the jobs, so each run is all that ran for one date */
+  by_date?: boolean;
 }
 
 export interface Change {
@@ -297,6 +350,18 @@ export interface Crowd {
   frequent: number;
   /** a much quieter minute in the following hour, if the schedule can be shifted there */
   quiet?: QuietMinute | null;
+}
+
+export interface Cure {
+  /** retry the execution or mark it as done; retry the job's failed bookings, run or edit it; inspect: the cure is outside the cluster, or needs a decision */
+  action: "retry" | "retry_bookings" | "run" | "done" | "edit" | "inspect";
+  /** that the action is for; often an earlier one in the chain */
+  job: string;
+  execution?: string;
+  /** what to do, as a clause, where the action does not say it */
+  advice?: string;
+  /** the action on the command line */
+  command: string;
 }
 
 export interface DST {
@@ -434,6 +499,15 @@ export interface Event {
   notification?: number;
 }
 
+export interface Exchanged {
+  token: string;
+  /** what the audit log calls the run: its pipeline, repository and branch */
+  name: string;
+  expires_at: string;
+  /** the same in seconds, for clients with another time */
+  expires_in: number;
+}
+
 export interface Execution {
   /** execution number, followed by a dot and the slot if it runs on several members */
   id: string;
@@ -490,7 +564,7 @@ export interface Execution {
   retry_at?: string;
   /** executions that this one triggered; only when a single execution is requested */
   children?: Array<Child>;
-  /** its parameters; only when a single execution is requested */
+  /** its parameters; only for a single execution, and in lists with limit */
   values?: Array<Value>;
   /** what its last attempt hands to the jobs that need it */
   results?: Record<string, string>;
@@ -498,12 +572,16 @@ export interface Execution {
   booking?: string;
   /** the call, file or topic that booked it */
   source?: string;
+  /** the kind of that source */
+  trigger?: "webhook" | "file" | "message";
+  /** who called the webhook: the name of the secret with the key, and the address */
+  caller?: string;
   /** execution that this one replaces */
   repairs?: string;
   repaired_by?: string;
   /** it was marked as done, and did not run */
   marked?: boolean;
-  /** name of the API token that booked, retried or marked it */
+  /** name of the API token that started, booked, retried or marked it */
   by?: string;
   /** pause that holds or skipped it, or that its failure began */
   pause?: string;
@@ -589,6 +667,10 @@ export interface Held {
   due: number;
   runs: number;
   lost: number;
+  /** number of due times that do not run when the pause ends, because another one holds their job */
+  still_held?: number;
+  /** the pause of the whole schedule holds all these jobs too */
+  schedule_paused?: boolean;
 }
 
 export interface HeldJob {
@@ -603,12 +685,25 @@ export interface HeldJob {
   runs: number;
   /** number of due times that will be older than the job's misfire_window */
   lost: number;
+  /** another pause that still holds the job when this one ends */
+  paused_by?: string;
 }
 
 export interface Holiday {
   date: string;
   calendar: string;
   name?: string;
+}
+
+export interface ImportedCalendar {
+  /** its name is a suggestion, and absent if the file gives none */
+  definition: Named;
+  /** the first 100 entries that were left out or need a look, each with its line */
+  notes: Array<string>;
+  /** total number of notes */
+  all_notes: number;
+  /** this year and the next two */
+  years: Array<Year>;
 }
 
 export interface Job {
@@ -716,7 +811,7 @@ export interface Job {
   wait_for?: Array<Need>;
   /** time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that */
   finish_by?: string;
-  /** parameters of a run, by name */
+  /** parameters of a run, by name; forms keep their order */
   params?: Record<string, Param>;
   /** calls, files and messages that start the job */
   triggers?: Array<Trigger>;
@@ -740,6 +835,12 @@ export interface Job {
   last_skip?: string | null;
   /** pause that holds the job now, or its next due time */
   paused_by?: string;
+  /** when that pause begins; absent if it holds the job now */
+  paused_from?: string | null;
+  /** when it ends; absent if it has no end */
+  paused_until?: string | null;
+  /** set if Orrery wrote that pause for this job: its pause_after, job skip, or job disable --until */
+  pause_cause?: "failures" | "skip" | "disable";
   /** human-readable description of the schedule */
   schedule_text?: string;
   /** version of the definition, also in the ETag; use it with If-Match */
@@ -761,6 +862,8 @@ export interface JobNow {
   command: string;
   /** absent or null unless the last run failed or was lost */
   failing?: Streak | null;
+  /** why the job needs attention, most urgent first, including what has been acknowledged */
+  attention?: Array<Attention>;
 }
 
 export interface Lag {
@@ -871,7 +974,7 @@ export interface Named {
   pause?: string;
   /** name of the resource */
   resource?: string;
-  /** name of the scope; '*' is the whole cluster. A calendar with a scope is only for its jobs, and a pause holds only these */
+  /** name of the scope; '*' is the whole cluster. A calendar or resource with a scope is only for its jobs, and a pause holds only these. Without the key, they keep their scope */
   scope?: string;
   /** what it is for */
   description?: string;
@@ -897,13 +1000,15 @@ export interface Named {
   missed?: "" | "skip" | "once" | "all";
   /** how much of it the cluster has; 0 stops all jobs that use it */
   capacity?: string;
+  /** the most that it may have of jobs, concurrent runs, waiting bookings and tokens, by the keys jobs, runs, bookings and tokens. Default: no limit */
+  quotas?: Record<string, string>;
   /** system users that its jobs may run as, the default first; or 'any': as the member allows. Required */
   run_as?: Array<string>;
   /** secrets without a scope that its jobs may use */
   secrets?: Array<string>;
   /** groups and email addresses that may also change its roles, receivers and tokens, and see its audit log; '*' is everyone who logs in */
   admin?: Array<string>;
-  /** those that may also change its jobs, calendars, pauses and secrets */
+  /** those that may also change its jobs, calendars, pauses, resources and secrets */
   write?: Array<string>;
   /** those that may also run and cancel its jobs */
   run?: Array<string>;
@@ -915,6 +1020,10 @@ export interface Named {
   notify_when?: Array<string>;
   /** default of its jobs' owner_email */
   owner_email?: string;
+  /** runs of CI systems that have a role in it, by their ID tokens. Only an admin of '*' can add an issuer */
+  pipelines?: Array<Pipeline>;
+  /** tokens and pipelines of other scopes that have the role read in it, each 'SCOPE/NAME' or 'SCOPE/*' */
+  read_tokens?: Array<string>;
 }
 
 export interface NamedView {
@@ -936,8 +1045,12 @@ export interface NamedView {
   all_users?: number;
   /** of a pause: the current or next window; absent if none is left */
   window?: Window | null;
+  /** of a pause that does not repeat and has ended: its window */
+  ended?: Window | null;
   /** of the current version of a resource */
   usage?: Usage | null;
+  /** of the current version of a scope */
+  quotas?: Array<QuotaUse>;
 }
 
 export interface Need {
@@ -1000,7 +1113,9 @@ export interface Overview {
   /** source of this status: the leader, if reachable */
   member: string;
   /** what each problem is about, in the same order; older releases send none */
-  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource")[];
+  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope")[];
+  /** the problems that do not repeat attention */
+  other_problems?: Array<string>;
   /** empty if this member knows no leader */
   leader: string;
   /** when this member learned of the leader */
@@ -1023,10 +1138,20 @@ export interface Overview {
   writes_paused: boolean;
   /** pauses in force */
   pauses?: Array<Window>;
+  /** why jobs need attention, most urgent first; a stranded job is part of the entry that has its cure. Older releases send none */
+  attention: Array<Attention>;
+  /** total number of jobs that need attention */
+  all_attention: number;
+  /** those jobs by their most urgent kind */
+  attention_kinds?: Record<string, number>;
+  /** like attention, for what has been acknowledged; these are not problems */
+  acknowledged?: Array<Attention>;
+  /** total number of jobs with acknowledged problems */
+  all_acknowledged?: number;
   jobs: number;
   /** number of running or waiting executions */
   open: number;
-  /** executions that have waited for more than a minute to start, longest first */
+  /** executions that have waited too long to start, one for each job, longest first */
   stuck: Array<StuckRun>;
   /** enabled jobs whose latest execution failed or was lost, newest first; an overview sorts by the start of the streak */
   failed_jobs: Array<FailedJob>;
@@ -1091,6 +1216,19 @@ export interface Peer {
   voter: boolean;
 }
 
+export interface Pipeline {
+  /** as for tokens; it appears in the audit log */
+  name: string;
+  /** of the ID tokens, such as https://token.actions.githubusercontent.com or https://gitlab.com */
+  issuer: string;
+  /** that the ID tokens must be for: the address of this cluster */
+  audience: string;
+  /** that the ID tokens must have, including repository, repository_id, project_path or project_id. Other values may end with * */
+  claims: Record<string, string>;
+  /** of the runs in this scope */
+  role: "read" | "run" | "write" | "admin";
+}
+
 export interface Plan {
   /** in the order of application: dependencies first */
   changes: Array<Change>;
@@ -1131,6 +1269,15 @@ export interface QuietMinute {
   frequent: number;
   /** the schedule, shifted to that minute */
   schedule: string;
+}
+
+export interface QuotaUse {
+  quota: "jobs" | "runs" | "bookings" | "tokens";
+  limit: number;
+  /** more than limit if that was lowered */
+  used: number;
+  /** of runs: those that are in line */
+  waiting?: number;
 }
 
 export interface Recording {
@@ -1386,6 +1533,8 @@ export interface Retry {
 
 export interface Revoked {
   ids: Array<string>;
+  /** logins of the person that still have a role in the caller's scopes: only an admin of the whole cluster can end them */
+  logins_left?: number;
 }
 
 export interface Run {
@@ -1421,6 +1570,8 @@ export interface Secret {
   set_by: string;
   /** jobs that refer to the secret, at most 100 */
   jobs: Array<string>;
+  /** scopes whose notify refers to the secret */
+  notifies?: Array<string>;
   /** number of jobs that refer to the secret */
   job_count: number;
 }
@@ -1428,8 +1579,12 @@ export interface Secret {
 export interface Session {
   /** the person, or the name of the token; anonymous if none is required */
   name: string;
+  /** the provider's iss and sub, joined by #; unlike a name, it never changes */
+  person?: string;
+  /** where a person behind a proxy logs out, if the proxy has said so */
+  logout_url?: string;
   /** how the caller was authenticated */
-  way: "login" | "token" | "proxy" | "configuration" | "anonymous";
+  way: "login" | "token" | "pipeline" | "proxy" | "configuration" | "anonymous";
   /** the highest of the roles */
   scope: "none" | "ping" | "read" | "run" | "write" | "admin";
   /** the highest role in each scope; one in * applies to all */
@@ -1468,7 +1623,9 @@ export interface Status {
   /** source of this status: the leader, if reachable */
   member: string;
   /** what each problem is about, in the same order; older releases send none */
-  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource")[];
+  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope")[];
+  /** the problems that do not repeat attention */
+  other_problems?: Array<string>;
   /** empty if this member knows no leader */
   leader: string;
   /** when this member learned of the leader */
@@ -1491,10 +1648,20 @@ export interface Status {
   writes_paused: boolean;
   /** pauses in force */
   pauses?: Array<Window>;
+  /** why jobs need attention, most urgent first; a stranded job is part of the entry that has its cure. Older releases send none */
+  attention: Array<Attention>;
+  /** total number of jobs that need attention */
+  all_attention: number;
+  /** those jobs by their most urgent kind */
+  attention_kinds?: Record<string, number>;
+  /** like attention, for what has been acknowledged; these are not problems */
+  acknowledged?: Array<Attention>;
+  /** total number of jobs with acknowledged problems */
+  all_acknowledged?: number;
   jobs: number;
   /** number of running or waiting executions */
   open: number;
-  /** executions that have waited for more than a minute to start, longest first */
+  /** executions that have waited too long to start, one for each job, longest first */
   stuck: Array<StuckRun>;
   /** enabled jobs whose latest execution failed or was lost, newest first; an overview sorts by the start of the streak */
   failed_jobs: Array<FailedJob>;
@@ -1571,6 +1738,8 @@ export interface Token {
   groups?: Array<string>;
   /** who created it */
   by: string;
+  /** whose login it is, or who created it: the provider's iss and sub, joined by # */
+  person?: string;
   created_at: string;
   expires_at: string;
   /** the date of its last use, in UTC; absent if there was none */
@@ -1718,4 +1887,15 @@ export interface Window {
   whom: string;
   /** name of the API token that wrote the pause */
   by?: string;
+  /** of a pause that Orrery wrote for one job: its pause_after, job skip, or job disable --until */
+  cause?: "failures" | "skip" | "disable";
+  /** with cause: that job */
+  job?: string;
+  /** with the cause skip: the last due time that is skipped; from is the first */
+  last?: string;
+}
+
+export interface Year {
+  year: number;
+  days: number;
 }

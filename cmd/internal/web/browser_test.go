@@ -111,8 +111,8 @@ func TestReadersCannotChangeAnything_long(t *testing.T) {
 	b.Press("Log in")
 	b.Wait(drawn + ` && location.hash === "#/jobs/one"`)
 	b.Says("rita")
-	for _, name := range []string{"Run now", "Disable", "Delete"} {
-		b.Check(name+" says why it cannot be pressed", fmt.Sprintf(`[...document.querySelectorAll("main button")].some((b) => b.textContent === %q && b.getAttribute("aria-disabled") === "true" && b.title.includes("role"))`, name))
+	for _, name := range []string{"Run now", "Skip next"} {
+		b.Wait(fmt.Sprintf(`[...document.querySelectorAll("main button")].some((b) => b.textContent === %q && b.getAttribute("aria-disabled") === "true" && b.title.includes("role"))`, name))
 	}
 	b.Check("the token is nowhere in the page", fmt.Sprintf(`!document.documentElement.outerHTML.includes(%q) && !document.cookie && !JSON.stringify(localStorage).includes(%q)`, reads, reads))
 

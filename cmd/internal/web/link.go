@@ -15,7 +15,7 @@ import (
 // supports the few forms that the modules use, and rejects all others.
 var (
 	importOf  = regexp.MustCompile(`(?m)^import \{([^}]*)\} from "([^"]+)";$`)
-	lazyOf    = regexp.MustCompile(`\bimport\("(\.[^"]+\.js)"\)([^.])`) // with a dot behind it, it is a type
+	lazyOf    = regexp.MustCompile(`\bimport\("(\.[^"]+\.js)"\)([^.]|\.then\(|\.catch\()`) // with another dot behind it, it is a type
 	exportOf  = regexp.MustCompile(`(?m)^export ((?:async function|function|class|const) ([\w$]+))`)
 	otherForm = regexp.MustCompile(`(?m)^(import|export)\b.*`)
 )
@@ -115,7 +115,10 @@ func replace(re *regexp.Regexp, text string, with func(match []string) string) s
 	return re.ReplaceAllStringFunc(text, func(found string) string { return with(re.FindStringSubmatch(found)) })
 }
 
-// withoutComments drops indentation, blank lines and comments that have lines of their own. It leaves
+// inlineType matches a JSDoc type within a line.
+var inlineType = regexp.MustCompile(`/\*\* @type \{.*?\} \*/ ?`)
+
+// withoutComments drops indentation, blank lines, JSDoc types and comments that have lines of their own. It leaves
 // lines between backticks as they are.
 func withoutComments(source string) string {
 	var out strings.Builder
@@ -140,7 +143,7 @@ func withoutComments(source string) string {
 			continue
 		}
 		if !inTemplate {
-			line = strings.TrimLeft(line, " ")
+			line = inlineType.ReplaceAllString(strings.TrimLeft(line, " "), "")
 		}
 		out.WriteString(line)
 		inTemplate = inTemplate != (strings.Count(code, "`")%2 == 1)

@@ -25,6 +25,16 @@ func TestTheFolderCanBeLinked(t *testing.T) {
 	}
 }
 
+// A module that is loaded beside the linked ones would have its own copy of all that it imports, such as the user.
+func TestALazyImportIsLinkedWhateverFollowsIt(t *testing.T) {
+	for _, after := range []string{";", ".then(run);", ".catch(fail);"} {
+		first, _, err := link(modulesOf(`import("./late.js")`+after+"\n", "late.js", ""), "./rest.js")
+		if err != nil || !strings.Contains(first, `$load("late.js")`+after) {
+			t.Errorf("%s: %v in\n%s", after, err, first)
+		}
+	}
+}
+
 func TestEachModuleIsLinkedOnceAfterItsImports(t *testing.T) {
 	first, rest, err := link(modulesOf(
 		"import { a as b } from \"./a.js\";\nconst page = /** @type {import(\"./c.js\").T} */ (import(\"./pages/late.js\"));\n",
@@ -41,7 +51,7 @@ return { a, f };
 })();
 $modules["main.js"] = (() => {
 const { a: b } = $modules["a.js"];
-const page = /** @type {import("./c.js").T} */ ($load("pages/late.js"));
+const page = ($load("pages/late.js"));
 return {  };
 })();
 `
@@ -76,7 +86,7 @@ func TestTheLinkerRejectsWhatItCannotLink(t *testing.T) {
 func TestCommentsAreDroppedAndTextsKept(t *testing.T) {
 	const template = "const text = `\n  // kept\n\n/* kept */\n`;\n"
 	source := "// a ` in a comment\n\n/**\n * gone\n */\n  f(); // stays\n/** @type {T} */ (x).y = 1;\n" + template + "  /** gone */\n"
-	if got, want := withoutComments(source), "f(); // stays\n/** @type {T} */ (x).y = 1;\n"+template; got != want {
+	if got, want := withoutComments(source), "f(); // stays\n(x).y = 1;\n"+template; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

@@ -114,10 +114,10 @@ func TestATeamLogsIn_long(t *testing.T) {
 	b.Press("Jobs")
 	rows("cart,invoices")
 	disabled := `[...document.querySelectorAll("main button[aria-disabled]")].map((b) => b.title).join()`
-	b.Wait(disabled + ` === "This needs the role run in scope billing."`)
+	b.Wait(disabled + ` === "This needs the role run in scope billing.,This needs the role run in scope billing."`) // Run and Retry
 	b.Press("test-user@zitadel.ch")
 	b.Says("read in billing support write in shop shop-devs")
-	for _, width := range []int64{360, 730, 950, 1340} {
+	for _, width := range []int64{360, 730, 890, 950, 1070, 1270} {
 		b.Look(width, 800, false)
 		b.Picture(*pictures, fmt.Sprint("teams-", width))
 		b.Check(fmt.Sprint("the frame fits ", width), `document.documentElement.scrollWidth <= innerWidth && document.querySelector(".team").clientWidth > 80`)

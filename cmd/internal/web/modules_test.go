@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/schema"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/web"
 )
@@ -48,16 +49,27 @@ var modules = map[string]struct{ script, want string }{
 	"what is read out of the API's texts": {`
 		const p = await import("/ui/phrases.js");
 		const { reasonText } = await import("/ui/parts.js");
-		return [reasonText({ reason: "start_failed: sh: not found" }), reasonText({ reason: "timeout" }), p.withoutUnplaced("unplaced: all are full"),
+		return [reasonText({ reason: "start_failed: sh: not found" }), reasonText({ reason: "timeout" }),
 			p.pieces("At 2026-01-02 03:04:05Z execution 7 ran").map((x) => x.at ?? x.execution ?? x.text).join("+"),
 			p.explanationSentences("Attempt 1 of 1 failed. No retries were left.").join("+"), p.explanationSentences("It succeeded on m with attempt 1 of 1."),
 			p.verdictSentences("One is late. 2 wait.").join("+"), Object.values(p.placed("line 3, column 4: wrong")),
 			p.ownOutput("exit 1; output:\nboom"), p.withoutClusterZone("daily, the cluster's zone"), p.pauseIn("pause p") + p.pauseIn("paused"),
 			p.isWithheld("a job of scope s"), p.isWithheld("job")].join("|");`,
-		"sh: not found|timed out|all are full|At +2026-01-02T03:04:05Z+ +7+ ran|It failed.+No retries were left.|It succeeded on m.|" +
+		"sh: not found|timed out|At +2026-01-02T03:04:05Z+ +7+ ran|It failed.+No retries were left.|It succeeded on m.|" +
 			"One is late.+2 wait.|3,4,wrong|boom|daily|p|true|false"},
+	"a time on a clock is an instant, also when DST skips or repeats it": {`
+		const { instantOf, wallClock } = await import("/ui/time.js");
+		return [["2026-03-29T02:30", "Europe/Berlin"], ["2026-10-25T02:30", "Europe/Berlin"], ["2026-10-25T03:00", "Europe/Berlin"], ["2026-09-06T00:00", "America/Santiago"], ["2026-01-01T00:00", "Asia/Kathmandu"]]
+			.map(([text, zone]) => instantOf(text, zone).toISOString().slice(5, 16) + " is " + wallClock(instantOf(text, zone), zone).slice(11)).join(", ");`,
+		"03-29T01:30 is 03:30, 10-25T00:30 is 02:30, 10-25T02:00 is 03:00, 09-06T04:00 is 01:00, 12-31T18:15 is 00:00"},
+	"a weekly pause repeats on the weekday of its zone": {`
+		const { definitionOf } = await import("/ui/calendar/pause.js");
+		const from = new Date("2027-01-02T23:30Z"), until = new Date("2027-01-03T01:00Z");
+		const p = definitionOf({ whom: "members", which: "role=db, dc=a", from, until, repeat: "weekly", missed: "all", reason: "" }, "Europe/Berlin");
+		return [p.pause, p.schedule, p.for, p.timezone, p.until, p.missed, JSON.stringify(p.members)].join("|");`,
+		`members-weekly-0030|30 0 * * SUN|90m|Europe/Berlin|||{"role":"db","dc":"a"}`},
 	"whether failures are getting worse": {`
-		const { direction } = await import("/ui/now/failures.js");
+		const { direction } = await import("/ui/now/trend.js");
 		return [[0, 9], [1, 0], [14, 3], [3, 2], [90, 100], [110, 100], [3, 14]].map(([now, before]) => direction(now, before)[0]).join("|");`,
 		"No recent failures|Getting worse|Getting worse|About the same|About the same|About the same|Getting better"},
 	"a new order does not count as new rows": {`
@@ -213,6 +225,11 @@ func TestModules(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f := web.Find(strings.TrimPrefix(r.URL.Path, "/ui/")); f != nil {
 			f.Serve(w, r, false)
+			return
+		}
+		if r.URL.Path == "/"+schema.File {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = w.Write(schema.JSON())
 			return
 		}
 		http.NotFound(w, r)

@@ -91,12 +91,12 @@ func (n night) list(t *testing.T, path, field string) (values []string) {
 
 // failingRow is the text of a job's row on the overview.
 func failingRow(job string) string {
-	return fmt.Sprintf(`document.querySelector('.failing [data-key=%q]')?.innerText`, job)
+	return fmt.Sprintf(`document.querySelector('.attention [data-key=%q]')?.innerText`, "failed "+job)
 }
 
 func (n night) rowsStayInPlace(t *testing.T) {
 	b := n.open(t, "")
-	const places = `[...document.querySelectorAll(".failing li")].map((row) => row.dataset.key + " " + Math.round(row.querySelector("button").getBoundingClientRect().top - row.parentNode.getBoundingClientRect().top))`
+	const places = `[...document.querySelectorAll(".attention li")].map((row) => row.dataset.key.split(" ")[1] + " " + Math.round(row.querySelector("button").getBoundingClientRect().top - row.parentNode.getBoundingClientRect().top))`
 	b.Says("20 jobs are failing.")
 	b.Check("the page does not send the user to a terminal", `!document.body.innerText.includes("orrery job list")`)
 	b.Press("Show 12 more")
@@ -111,17 +111,17 @@ func (n night) rowsStayInPlace(t *testing.T) {
 		n.m.run(job, 1)
 	}
 	b.Says("3 new")
-	b.Wait(`/Failing since .*\d\d:\d\d, 5 in a row/.test(` + failingRow("sync-10") + `)`)
-	b.Wait(`/succeeded.*No longer failing/s.test(` + failingRow("sync-18") + `)`)
+	b.Wait(`/since .*\d\d:\d\d, 5 in a row/.test(` + failingRow("sync-10") + `)`)
+	b.Wait(`/resolved/.test(` + failingRow("sync-18") + `)`)
 	n.m.run("sync-00", 1) // the overview has no room for it any more
-	b.Wait(`/Failing since .*, 2 in a row/.test(` + failingRow("sync-00") + `)`)
+	b.Wait(`/since .*, 2 in a row/.test(` + failingRow("sync-00") + `)`)
 	if after := browsertest.JS[[]string](b, places); !slices.Equal(after, before) {
 		t.Errorf("the buttons have moved from\n%q to\n%q", before, after)
 	}
 
 	b.Press("3 new")
 	b.Check("the new ones come first, and the resolved one is gone", places+`.slice(0, 5).map((row) => row.slice(5, 7)).join() === "22,21,20,19,17"`)
-	b.Says("All 22 failing jobs")
+	b.Says("All 22 jobs that need attention")
 	b.Wait(`[...document.querySelectorAll(".trend a b")].reduce((sum, b) => sum + Number(b.textContent), 0) === 28`)
 	b.Says("Getting worse")
 	browsertest.JS[bool](b, `(document.querySelector(".trend a:last-child").click(), true)`)
@@ -131,12 +131,12 @@ func (n night) rowsStayInPlace(t *testing.T) {
 func (n night) aRunAsksFirst(t *testing.T) {
 	b := n.open(t, "")
 	n.fix(t, "sync-22")
-	b.Press("Run again: sync-22")
-	b.Says("Run sync-22 now?")
+	b.Press("Retry sync-22")
+	b.Says("of sync-22?")
 	b.Press("Cancel")
 	b.Wait(drawn)
-	b.Press("Run again: sync-22")
-	b.Press("Run")
+	b.Press("Retry sync-22")
+	b.Press("Retry")
 	message(b, `sync-22 \d+ succeeded`)
 	if states := n.list(t, "v1/jobs/sync-22/executions?limit=9", "state"); !slices.Equal(states, []string{"succeeded", "failed"}) {
 		t.Errorf("after one run that was declined and one that was not, the executions are %q", states)
@@ -163,7 +163,7 @@ func (n night) theJobSaysWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	choose := func(zone string) {
-		browsertest.JS[bool](b, fmt.Sprintf(`((select) => { select.value = %q; return select.dispatchEvent(new Event("change")); })(document.querySelector(".top select"))`, zone))
+		browsertest.JS[bool](b, fmt.Sprintf(`((select) => { select.value = %q; return select.dispatchEvent(new Event("change")); })(document.querySelector(".zone-line select"))`, zone))
 	}
 	choose("job")
 	b.Wait(fmt.Sprintf(`document.querySelector(".history time")?.textContent.endsWith(%q)`, started.UTC().Add(5*time.Hour+45*time.Minute).Format("04:05")))
@@ -266,7 +266,7 @@ func (n night) anOldOverviewIsNotShown(t *testing.T) {
 		Date.now = () => now() + 3600_000;
 		document.dispatchEvent(new Event("visibilitychange"));
 		Date.now = now;
-		return document.querySelector(".verdict").innerText + document.querySelectorAll(".figure, .failing li").length;
+		return document.querySelector(".verdict").innerText + document.querySelectorAll(".figure, .attention li").length;
 	})()`)
 	if said != "Checking…0" {
 		t.Errorf("before the new overview has come, the page says %q", said)

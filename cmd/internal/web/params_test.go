@@ -16,7 +16,7 @@ import (
 func TestParametersRepairsAndResources_long(t *testing.T) {
 	longtest.Only(t)
 	playStories(t, []story{
-		{"a run gets parameters", givesParameters}, {"a run is booked and cancelled", booksARun},
+		{"a run gets parameters", givesParameters}, {"a run is booked and cancelled", booksARun}, {"failed bookings are retried", retriesBookings},
 		{"a chain is repaired", repairsAChain}, {"a run that waits is released", releasesARun}, {"a resource shows who holds it", sharesAResource},
 	})
 }
@@ -28,7 +28,7 @@ func givesParameters(m *member, b *browsertest.Tab) {
 	b.Press("Run now")
 	b.Press("Run")
 	b.Check("required values are asked for", `document.querySelector("dialog[open] :invalid") !== null`)
-	b.Fill("customer", "42")
+	b.Fill("customer", "0042")
 	b.Fill("token", "hidden-word")
 	inspect(b, "run-params")
 	b.Press("Run")
@@ -79,6 +79,30 @@ func booksARun(m *member, b *browsertest.Tab) {
 	}
 }
 
+func retriesBookings(m *member, b *browsertest.Tab) {
+	m.ask("POST", "v1/jobs", `{"name":"invoice","command":"test $customer = 42","params":{"customer":{"type":"number"}}}`)
+	for i := range 3 {
+		m.ask("POST", fmt.Sprintf("v1/jobs/invoice/bookings?key=order-%d", i), `{"customer":7}`)
+	}
+	goTo(b, "jobs/invoice")
+	b.Says("Retry all 3 that failed")
+	inspect(b, "bookings-failed")
+	b.Press("Retry the booking order-1")
+	b.Fill("Parameters to change, as lines of name=value", "customer=many")
+	b.Expect("400")
+	b.Press("Retry")
+	b.Says("expected a number")
+	inspect(b, "booking-retry")
+	b.Fill("Parameters to change, as lines of name=value", "customer=42")
+	b.Press("Retry")
+	b.Says("Retry all 2 that failed")
+	m.ask("POST", "v1/jobs", `{"name":"invoice","command":"true","params":{"customer":{}}}`)
+	b.Press("Retry all 2 that failed")
+	b.Press("Retry all")
+	b.Says("Retried 2 of 2.")
+	m.until("all have succeeded", func() bool { return len(executionsOf(m, "invoice", "state=succeeded")) == 3 })
+}
+
 // repairsAChain: a retry keeps its parameters, and the jobs after one that is marked as done follow.
 func repairsAChain(m *member, b *browsertest.Tab) {
 	fixed := filepath.Join(m.t.TempDir(), "fixed")
@@ -93,6 +117,7 @@ func repairsAChain(m *member, b *browsertest.Tab) {
 	goTo(b, "executions/"+failed)
 	b.Press("Retry")
 	b.Says("It runs again, with the same parameters")
+	inspect(b, "retry")
 	b.Press("Retry")
 	b.Says("Repairs fetch " + failed)
 	b.Says("Results rows 12")
@@ -105,6 +130,11 @@ func repairsAChain(m *member, b *browsertest.Tab) {
 	b.Fill("Results to hand on, as lines of name=value", "eleven")
 	b.Press("Mark as done")
 	b.Says("Expected name=value")
+	b.Fill("Results to hand on, as lines of name=value", "laoded=11")
+	b.Expect("400")
+	b.Press("Mark as done")
+	b.Says("did you mean loaded?")
+	inspect(b, "mark-done")
 	b.Fill("Results to hand on, as lines of name=value", "loaded=11\n")
 	b.Press("Mark as done")
 	b.Says("Cause Marked as done")

@@ -74,6 +74,7 @@ func wantUsable(b *browsertest.Tab) {
 	for _, nameless := range namelessControls(b) {
 		b.T.Errorf("a control has no name: %s", nameless)
 	}
+	wantWholeWords(b, 900)
 	b.Look(1300, 900, false)
 }
 

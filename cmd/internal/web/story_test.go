@@ -31,17 +31,29 @@ func playStories(t *testing.T, stories []story) {
 	}
 }
 
-// inspect checks the page as it is now, and draws it if -pictures is set.
+// inspect checks the page as it is now, and draws it in every size if -pictures is set.
 func inspect(b *browsertest.Tab, name string) {
 	b.T.Helper()
 	wantUsable(b)
 	if *pictures == "" {
 		return
 	}
-	b.Picture(*pictures, name+"-1300-light")
-	b.Look(390, 1100, true)
-	b.Picture(*pictures, name+"-390-dark")
+	drawEverySize(b, *pictures, name)
 	b.Look(1300, 900, false)
+}
+
+// windows are those of a phone, of half a screen and of a desk.
+var windows = []struct{ width, height int64 }{{390, 1100}, {900, 900}, {1300, 900}}
+
+// drawEverySize writes NAME-WIDTH-THEME.png for each of the windows, light and dark.
+func drawEverySize(b *browsertest.Tab, folder, name string) {
+	b.T.Helper()
+	for _, window := range windows {
+		for _, theme := range []string{"light", "dark"} {
+			b.Look(window.width, window.height, theme == "dark")
+			b.Picture(folder, fmt.Sprintf("%s-%d-%s", name, window.width, theme))
+		}
+	}
 }
 
 // pick sets a field for a date or a time, which takes no typed text.

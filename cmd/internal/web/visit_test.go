@@ -17,7 +17,7 @@ const (
 	roundTrip     = 400 * time.Millisecond
 	bytesASecond  = 400_000 / 8
 	browserWorks  = 150 * time.Millisecond // allowed for running the scripts and drawing
-	otherPagesMax = 75_000                 // compressed bytes of the second script
+	otherPagesMax = 100_000                // compressed bytes of the second script
 )
 
 // visits holds the budgets of the overview, and checks what a user sees while pages load.
@@ -28,7 +28,7 @@ func visits(t *testing.T, browser context.Context, m *member) {
 	visit := func(t *testing.T, budget time.Duration, trips ...[]string) *browsertest.Tab {
 		l.only(trips...)
 		b := browsertest.Open(t, browser, l.url+"ui/", l.url)
-		b.Wait(drawn + ` && document.querySelector(".failing li") && document.querySelector(".density")`)
+		b.Wait(drawn + ` && document.querySelector(".attention li") && document.querySelector(".density")`)
 		bytes := l.open()
 		takes := time.Duration(len(trips))*roundTrip + time.Duration(bytes)*time.Second/bytesASecond + browserWorks
 		t.Logf("%d round trips and %d bytes take %v", len(trips), bytes, takes)

@@ -10,10 +10,12 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"embed"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -79,6 +81,15 @@ var embedded = sync.OnceValue(func() *site {
 	return s
 })
 
+// lateSheets style nothing that the first script draws. They come with the second, so the first page does not wait for them.
+var lateSheets = []string{"pages/access.css", "pages/calendar.css", "pages/cluster.css", "pages/edit.css", "pages/job.css", "pages/jobs.css", "pages/rehearse.css"}
+
+// adoptStyles ends the second script. Its parameter is a string of CSS, which the policy forbids in a style element.
+const adoptStyles = `const $sheet = new CSSStyleSheet();
+$sheet.replaceSync(%s);
+document.adoptedStyleSheets.push($sheet);
+`
+
 // newSite reads a folder and joins its scripts and styles. The single files stay available: in a rolling
 // upgrade, the main page of an older release asks for them.
 func newSite(folder fs.FS) (*site, error) {
@@ -102,11 +113,17 @@ func newSite(folder fs.FS) (*site, error) {
 	if err != nil {
 		return nil, err
 	}
-	styles := string(s.files["ui.css"].plain)
+	styles, late := string(s.files["ui.css"].plain), ""
 	sheets, _ := fs.Glob(folder, "pages/*.css")
 	for _, name := range sheets {
-		styles += string(s.files[name].plain)
+		if slices.Contains(lateSheets, name) {
+			late += string(s.files[name].plain)
+		} else {
+			styles += string(s.files[name].plain)
+		}
 	}
+	quoted, _ := json.Marshal(withoutComments(late))
+	rest += fmt.Sprintf(adoptStyles, quoted)
 	page := strings.ReplaceAll(string(s.files["index.html"].plain), "{version}", s.version)
 	s.files["index.html"] = newFile("index.html", []byte(page)).cached(cachePage)
 	s.files[restName] = newFile(restName, []byte(rest)).cached(immutable)

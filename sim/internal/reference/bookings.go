@@ -20,6 +20,7 @@ type Booking struct {
 type bookings struct {
 	waiting []Booking // by time and key
 	done    map[string]bool
+	seenBy  map[string][]string // the members that have seen the file of a key, in that order
 }
 
 // maxBookedAhead is how many booked runs of a job may wait for members.
@@ -28,6 +29,7 @@ const maxBookedAhead = 100
 // Book stores a booking. Each key runs once; before its time, the same key replaces it, and until it starts, the
 // same key with a future time does.
 func (s *Scheduler) Book(j *Job, b Booking) {
+	j.bookings.see(b)
 	i := slices.IndexFunc(j.bookings.waiting, func(old Booking) bool { return old.Key == b.Key })
 	if j.bookings.done[b.Key] || i >= 0 && j.bookings.waiting[i].At <= s.Now && b.At <= s.Now {
 		return
@@ -79,7 +81,7 @@ func (s *Scheduler) startsBooking(j *Job) bool {
 
 func (s *Scheduler) runBooking(j *Job) {
 	b := j.bookings.take(j.bookings.waiting[0].Key)
-	r := s.create(j, Run{Cause: Booked, Due: b.At, Date: b.date, given: b.Values, prefers: b.Member})
+	r := s.create(j, Run{Cause: Booked, Due: b.At, Date: b.date, given: b.Values, file: b.Key})
 	if b.Member != "" && j.Everywhere {
 		r.pinned = []string{b.Member} // each member has its own files
 	}
@@ -92,6 +94,18 @@ func (s *Scheduler) runBooking(j *Job) {
 		s.admit(r)
 	}
 }
+
+func (bs *bookings) see(b Booking) {
+	if bs.seenBy == nil {
+		bs.seenBy = map[string][]string{}
+	}
+	if b.Member != "" && !slices.Contains(bs.seenBy[b.Key], b.Member) {
+		bs.seenBy[b.Key] = append(bs.seenBy[b.Key], b.Member)
+	}
+}
+
+// seenBy returns the members that have seen the file of a run, or nil if it has none.
+func (r *Run) seenBy() []string { return r.Job.bookings.seenBy[r.file] }
 
 // take removes a booking, and remembers its key.
 func (bs *bookings) take(key string) (b Booking) {

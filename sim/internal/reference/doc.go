@@ -12,7 +12,7 @@
 //	jobs.go       writing and deleting definitions
 //	due.go        due times, and those that were missed; with schedule.go, cron.go and calendar.go
 //	pauses.go     pauses of jobs and of members
-//	requests.go   runs by hand, repairs and backfills; with bookings.go and pings.go
+//	requests.go   runs by hand, repairs and backfills; with bookings.go, triggers.go and pings.go
 //	waits.go      waiting for other jobs, and while the job is paused or disabled
 //	overlap.go    waiting for the job's own runs
 //	placement.go  members, scopes and resources; with unplaced.go

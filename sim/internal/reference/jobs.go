@@ -20,7 +20,7 @@ func (s *Scheduler) Put(def scenario.Job) (*Job, error) {
 	}
 	j := s.named[def.Name]
 	if j == nil {
-		j = &Job{Version: v, created: s.Now, next: Never, decided: -Never, ends: map[string]*Run{}}
+		j = &Job{Version: v, created: s.Now, reaches: s.Now, next: Never, decided: -Never, ends: map[string]*Run{}}
 		s.jobs, s.named[def.Name] = append(s.jobs, j), j
 	}
 	s.edit(j, v)
@@ -42,7 +42,8 @@ func (s *Scheduler) Enable(j *Job, enabled bool) {
 func (s *Scheduler) edit(j *Job, v *Version) {
 	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job))
 	j.over = j.over && v.Ephemeral && sameWork(j.Job, v.Job) && sameTimes(j.Job, v.Job)
-	j.Version, j.promises = v, promises{since: s.Now}
+	s.editTriggers(j, v)
+	j.Version, j.promises, j.reaches = v, promises{since: s.Now}, min(j.reaches, s.Now)
 	j.next = s.dueAfter(j, s.Now)
 	for _, other := range s.promising { // its chain may begin with this job
 		other.promises.next = promise{}

@@ -130,8 +130,26 @@ func (s *Scheduler) matches(r *Run, m *Member) bool {
 		if !m.HasTags(scope.Members) || user != "any" && !slices.Contains(m.Users, user) {
 			return false
 		}
+	} else if !s.Upgraded && !s.hasFreeUser(r, m) {
+		return false
 	}
 	return m.HasTags(r.Def.On) && s.fits(r, m, nil)
+}
+
+// hasFreeUser reports whether a run outside the defined scopes finds a user on a member that no scope has there.
+func (s *Scheduler) hasFreeUser(r *Run, m *Member) bool {
+	free := func(user string) bool {
+		for _, scope := range s.scopes {
+			if m.HasTags(scope.Members) && slices.Contains(scope.RunAs, user) {
+				return false
+			}
+		}
+		return true
+	}
+	if r.Def.Su != "" && slices.Contains(m.Users, r.Def.Su) {
+		return free(r.Def.Su)
+	}
+	return len(m.Users) == 0 || slices.ContainsFunc(m.Users, free)
 }
 
 // claim is a run or a retry that waits for members.
@@ -149,7 +167,16 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 	only := func(names ...string) {
 		c.members = where(c.members, func(m *Member) bool { return slices.Contains(names, m.Name) })
 	}
-	hasFile := slices.ContainsFunc(c.members, func(m *Member) bool { return m.Name == r.prefers })
+	seenBy, home := r.seenBy(), "" // a file's run goes to the first member that has seen it and is there
+	if seenBy != nil {
+		only(seenBy...)
+	}
+	for _, m := range c.members {
+		if i := slices.Index(seenBy, m.Name); i >= 0 && (home == "" || i < slices.Index(seenBy, home)) {
+			home = m.Name
+		}
+	}
+	hasFile := home != ""
 	switch {
 	case p != nil:
 		c.Step = Step{Subject{Kind: Retry, Job: r.Job, Run: r, Part: p}, p.retryAt, p.retryBy}
@@ -165,12 +192,12 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 		case r.Def.RetryOn == scenario.RetryOnDifferent && p.N > 0 && len(others) > 0:
 			c.members = others
 		case hasFile && len(r.Parts) == 1:
-			only(r.prefers)
+			only(home)
 		default:
 			c.members = append(others, where(c.members, func(m *Member) bool { return m.Name == p.Member })...)
 		}
 	case hasFile:
-		only(r.prefers)
+		only(home)
 	case r.Def.Everywhere:
 		c.count, c.queues = max(len(c.members), 1), true
 	default:
@@ -271,7 +298,7 @@ func (s *Scheduler) placementSteps() (all []Step) {
 func (s *Scheduler) mayWaitForFaulty(c claim, used amounts) bool {
 	r := c.Run
 	return !c.queues && slices.ContainsFunc(s.Members, func(m *Member) bool {
-		needed := r.Def.Everywhere && c.Part == nil || r.Def.count() > len(c.members) || m.Name == r.prefers ||
+		needed := r.Def.Everywhere && c.Part == nil || r.Def.count() > len(c.members) || slices.Contains(r.seenBy(), m.Name) ||
 			c.Part != nil && r.Def.RetryOn == scenario.RetryOnDifferent && len(c.members) == 1
 		return m.Faulty && needed && c.members != nil && s.matches(r, m) && !s.fits(r, m, used)
 	})
@@ -314,7 +341,7 @@ func (s *Scheduler) Choose(st Subject) []string {
 
 // Avoidable reports whether a step of the kind Start or Retry could be taken without the faulty members.
 func (s *Scheduler) Avoidable(st Subject) bool {
-	return !st.Run.pinsParts() && st.Run.prefers == "" && (st.Part == nil || st.Run.Def.RetryOn == "") && len(s.Choose(st)) >= st.Run.Def.count()
+	return !st.Run.pinsParts() && st.Run.seenBy() == nil && (st.Part == nil || st.Run.Def.RetryOn == "") && len(s.Choose(st)) >= st.Run.Def.count()
 }
 
 // moment is how long a decision may take to be carried out. What has changed since may be unknown to it.
@@ -325,6 +352,9 @@ func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
 	for _, m := range where(s.Members, func(m *Member) bool { return slices.Contains(names, m.Name) }) {
 		if !s.matches(r, m) {
 			return fmt.Errorf("%s does not match", m.Name)
+		}
+		if seenBy := r.seenBy(); seenBy != nil && !slices.Contains(seenBy, m.Name) {
+			return fmt.Errorf("only %v have seen its file", seenBy)
 		}
 	}
 	c := s.claimOf(r, p)

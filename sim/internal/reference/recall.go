@@ -41,7 +41,7 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 		r = s.create(m.Job, Run{Cause: m.Cause, Due: m.Due, Through: m.Through})
 	}
 	if m.Cause == Booked {
-		r.prefers = m.Job.bookings.take(m.Booking).Member
+		r.file = m.Job.bookings.take(m.Booking).Key
 	}
 	r.Recalled = true
 	return r
@@ -124,11 +124,7 @@ func (s *Scheduler) RecallEnd(r *Run, outcome Outcome, reason string) {
 
 // RecallDue sets the first undecided due time of a job; Never if it has none.
 func (s *Scheduler) RecallDue(j *Job, next time.Duration) {
-	j.overdue, j.next = nil, next
-	if every := j.schedule.every; every > 0 && next != Never {
-		j.created = min(j.created, next-every) // after a step back, it may have been created in the future
-		j.created -= (j.created - next%every + every) % every
-	}
+	j.overdue, j.next, j.reaches = nil, next, min(j.reaches, s.Now, next)
 }
 
 // RecallStep notes a step of the time. Open runs keep their elapsed times, and what has fired stays decided.

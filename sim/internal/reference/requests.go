@@ -62,7 +62,7 @@ func (s *Scheduler) Repair(r *Run, done bool, results map[string]string) {
 // replace creates the repair of a run. Of several members, only those that did not succeed run again.
 func (s *Scheduler) replace(old *Run) *Run {
 	r := s.create(old.Job, Run{
-		Cause: Repaired, Due: old.Due, Date: old.Date, given: old.given, prefers: old.prefers, parents: old.parents, tree: old.tree, carried: slices.Clone(old.carried),
+		Cause: Repaired, Due: old.Due, Date: old.Date, given: old.given, file: old.file, parents: old.parents, tree: old.tree, carried: slices.Clone(old.carried),
 		Recalled: old.Recalled,
 	})
 	old.repairedBy, old.tree.ended = r, without(old.tree.ended, old)
@@ -111,8 +111,8 @@ func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string
 	for _, j := range b.jobs {
 		var dues []time.Duration
 		since, past := first.Sub(s.Start)-2*day, *j
-		if every := j.schedule.every; every > 0 && request.From < s.dateAt(j, j.created) { // it continues backwards
-			past.reach = (j.created - since) / every * every
+		if request.From < s.dateAt(j, j.created) {
+			past.reaches = since
 		}
 		for due := s.scheduledAfter(&past, since); due <= s.Now && s.dateAt(j, due) <= request.To; due = s.scheduledAfter(&past, due) {
 			if s.dateAt(j, due) >= request.From {

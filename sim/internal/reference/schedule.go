@@ -27,9 +27,12 @@ type clock struct {
 }
 
 func (s *Scheduler) clockOf(j *Job) clock {
-	created := s.Start.Add(j.created).Truncate(time.Second).Sub(s.Start)
+	first := s.Start.Add(j.created).Truncate(time.Second).Sub(s.Start)
+	if every := j.schedule.every; every > 0 && j.reaches < first {
+		first -= (first - j.reaches) / every * every
+	}
 	return clock{
-		start: s.Start, end: s.End + day, anchor: cmp.Or(j.StartsAt, created-j.reach),
+		start: s.Start, end: s.End + day, anchor: cmp.Or(j.StartsAt, first),
 		zone: j.zone, gap: j.Gap, repeat: j.Repeat, days: s.daysOf(j.Days, j.ForDate),
 	}
 }

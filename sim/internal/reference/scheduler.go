@@ -42,6 +42,8 @@ type Scheduler struct {
 	paused     bool        // the whole schedule
 	recalling  bool        // see recall.go
 
+	Upgraded bool // an earlier release created the cluster, so jobs without a scope may run as the users of scopes
+
 	calendars map[string][]string
 	pauses    []*pause
 	holds     []*hold // those of them that runs are held by: in force at the last step of the kind Hold
@@ -63,8 +65,8 @@ func New(c Cluster) *Scheduler {
 type Job struct {
 	*Version // the current one
 
-	created time.Duration
-	reach   time.Duration // how long before its creation an interval begins
+	created time.Duration // an interval counts from it, so it never changes
+	reaches time.Duration // an interval continues backwards to it: the job may have been created by a clock that was ahead
 	deleted bool
 	over    bool // it is ephemeral and has succeeded, but other jobs need it
 
@@ -72,6 +74,8 @@ type Job struct {
 	claimed []time.Duration // those that have fired before they came: for a ping, or by a wrong clock
 	decided time.Duration   // the latest that was fired or skipped
 	overdue []time.Duration // those that have come, and are not decided
+
+	sources []source
 
 	open      []*Run
 	ends      map[string]*Run // the latest on each date
@@ -129,7 +133,7 @@ type Run struct {
 	missed     bool
 	slow       bool
 	pinned     []string // it runs on exactly these members
-	prefers    string   // it runs on this member if it can
+	file       string   // the key of its booking, which may be that of a file
 	runID      string   // of its pings
 	given      map[string]string
 	results    map[string]string // that it was marked as done with

@@ -11,7 +11,9 @@ import (
 func (s *Scheduler) unplacedStep(c claim) Step {
 	r, p, heartbeat := c.Run, c.Part, s.heartbeat()
 	cluster, _ := s.uses(r)
-	mayRun := slices.ContainsFunc(s.Members, func(m *Member) bool { return s.matches(r, m) })
+	mayRun := slices.ContainsFunc(s.Members, func(m *Member) bool {
+		return s.matches(r, m) && (r.seenBy() == nil || slices.Contains(r.seenBy(), m.Name))
+	})
 	switch {
 	case p == nil && !r.unplaced && (len(cluster) == 0 || !mayRun):
 		at := r.ready + s.misfireAfter()

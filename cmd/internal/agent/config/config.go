@@ -65,9 +65,11 @@ type Config struct {
 	OIDCClientID     string        `koanf:"oidc-client-id"`
 	OIDCClientSecret string        `koanf:"oidc-client-secret"`
 	OIDCGroups       string        `koanf:"oidc-groups"` // name of a claim
+	OIDCScopes       []string      `koanf:"oidc-scopes"`
 	OIDCDomain       string        `koanf:"oidc-domain"`
 	OIDCCAFile       string        `koanf:"oidc-ca-file"`
 	LoginLasts       time.Duration `koanf:"login-lasts"`
+	ProxyIdentity    string        `koanf:"proxy-identity"` // headers or id-token; "": headers, with a warning
 
 	AuditTo       string `koanf:"audit-to"` // a syslog receiver; "": none
 	AuditCAFile   string `koanf:"audit-ca-file"`

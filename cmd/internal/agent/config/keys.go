@@ -120,9 +120,11 @@ var keys = []key{
 	{name: "oidc-client-id", help: "id of the application that is registered there, with external-url and /v1/callback as its redirect URL"},
 	{name: "oidc-client-secret", reloadable: true, secret: true, help: "secret of that application; none for a public client"},
 	{name: "oidc-groups", preset: "groups", help: "claim that lists a person's groups, such as roles or realm_access.roles"},
+	{name: "oidc-scopes", kind: kindList, help: "scope to ask the provider for, besides openid; repeatable (default: profile, email and, if the provider lists it, groups)"},
 	{name: "oidc-domain", help: "domain that accounts must belong to, such as example.com; required with Google"},
 	{name: "oidc-ca-file", help: "CA certificates of the provider (default: the system's)"},
 	{name: "login-lasts", kind: kindDuration, preset: 12 * time.Hour, help: "how long a login is valid, and so how long a person keeps the roles of a group that they have left"},
+	{name: "proxy-identity", help: "how a token of the role proxy describes people: id-token for Remote-Id-Token, or headers for Remote-User and Remote-Groups (default: headers, with a warning)"},
 
 	{name: "audit-to", help: "syslog receiver of this member's audit log, refusals included, as JSON: tls://host:6514 or tcp://host:514"},
 	{name: "audit-ca-file", help: "CA certificates of that receiver (default: the system's)"},

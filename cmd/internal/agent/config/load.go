@@ -395,4 +395,4 @@ func SecretVariables(environ []string) (names []string) {
 }
 
 // clientSecrets are secrets of the client commands, which may be in the same environment.
-var clientSecrets = []string{"TOKEN"}
+var clientSecrets = []string{"TOKEN", "ID_TOKEN"}

@@ -21,14 +21,20 @@ func (c Config) Login() (login.Config, error) {
 	roots, err := text.ReadRoots(c.OIDCCAFile)
 	return login.Config{
 		Issuer: c.OIDCIssuer, ClientID: c.OIDCClientID, ClientSecret: c.OIDCClientSecret, GroupsClaim: c.OIDCGroups, Domain: c.OIDCDomain,
-		Callback: strings.TrimRight(c.ExternalURL, "/") + "/v1/callback", Roots: roots,
+		Callback: strings.TrimRight(c.ExternalURL, "/") + "/v1/callback", Roots: roots, Scopes: strings.Fields(strings.Join(c.OIDCScopes, " ")),
 	}, err
 }
 
 func (c Config) checkLogin(p *checks) {
 	between(p, "login-lasts", c.LoginLasts, time.Minute, maxLogin)
+	if c.ProxyIdentity != "" {
+		p.oneOf("proxy-identity", c.ProxyIdentity, "id-token", "headers")
+	}
+	if domain := c.OIDCDomain; domain != "" && (auth.CheckHost(domain) != nil || domain[0] == '*') {
+		p.add("oidc-domain", strconv.Quote(domain), "expected one domain, such as example.com")
+	}
 	if c.OIDCIssuer == "" {
-		if c.OIDCClientID+c.OIDCClientSecret+c.OIDCDomain+c.OIDCCAFile != "" {
+		if c.OIDCClientID+c.OIDCClientSecret+c.OIDCCAFile != "" || len(c.OIDCScopes) > 0 || c.OIDCDomain != "" && c.ProxyIdentity != "id-token" {
 			p.conflict("oidc-issuer", "", "missing: the other oidc- keys have no effect without the URL of the provider")
 		}
 		return
@@ -39,8 +45,10 @@ func (c Config) checkLogin(p *checks) {
 	if c.OIDCClientID == "" {
 		p.add("oidc-client-id", "", "missing: expected the id of the application that is registered at the provider")
 	}
-	if domain := c.OIDCDomain; domain != "" && (auth.CheckHost(domain) != nil || domain[0] == '*') {
-		p.add("oidc-domain", strconv.Quote(domain), "expected one domain, such as example.com")
+	for _, scope := range c.OIDCScopes {
+		if strings.ContainsFunc(scope, func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }) { // RFC 6749, 3.3
+			p.add("oidc-scopes", strconv.Quote(scope), "expected names of scopes, such as [profile, email]")
+		}
 	}
 	if _, err := c.Login(); err != nil {
 		p.add("oidc-ca-file", "", "%v", ExplainDenied(err))

@@ -9,15 +9,19 @@ import (
 func TestLoginAndAuditAreChecked(t *testing.T) {
 	provider := "api-token: a:admin:" + strings.Repeat("0", 64) + "\noidc-issuer: https://sso.example.com\noidc-client-id: orrery\nexternal-url: https://ops.example.com/orrery/\n"
 	for file, want := range map[string]string{
-		provider:                                 "<nil>",
-		provider + "ui: false":                   "people log in through the web interface",
-		provider + "oidc-domain: '@example.com'": "expected one domain",
-		provider + "oidc-ca-file: /dev/null":     "no certificate found",
-		provider + "login-lasts: 1s":             "expected 1m0s to 720h0m0s",
-		"oidc-issuer: https://sso.example.com":   "the provider returns browsers there",
-		"oidc-issuer: http://sso.example.com":    "expected https://",
-		"oidc-issuer: https://sso.example.org":   "api-token: missing",
-		"oidc-client-id: orrery":                 "the other oidc- keys have no effect",
+		provider:                                             "<nil>",
+		provider + "ui: false":                               "people log in through the web interface",
+		provider + "oidc-domain: '@example.com'":             "expected one domain",
+		provider + "oidc-ca-file: /dev/null":                 "no certificate found",
+		provider + "login-lasts: 1s":                         "expected 1m0s to 720h0m0s",
+		"oidc-issuer: https://sso.example.com":               "the provider returns browsers there",
+		"oidc-issuer: http://sso.example.com":                "expected https://",
+		"oidc-issuer: https://sso.example.org":               "api-token: missing",
+		"oidc-scopes: [email]":                               "the other oidc- keys have no effect",
+		provider + "oidc-scopes: [é]":                        "expected names of scopes",
+		"proxy-identity: jwt":                                "id-token or headers",
+		"proxy-identity: id-token\noidc-domain: example.com": "<nil>",
+		"oidc-client-id: orrery":                             "the other oidc- keys have no effect",
 
 		"audit-to: tls://siem":                           "<nil>",
 		"audit-to: siem:514":                             "expected tls://host:port or tcp://host:port",

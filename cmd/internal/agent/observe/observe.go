@@ -21,13 +21,14 @@ import (
 
 // Observer receives the events of a member's actors.
 type Observer struct {
-	Metrics *Metrics
-	Stream  *Stream
-	log     *slog.Logger
-	past    func() (index uint64, known bool)
-	clock   atomic.Int64 // see ClockAhead
-	bugs    bugs
-	reports atomic.Pointer[map[string]actors.MemberReported]
+	Metrics   *Metrics
+	Stream    *Stream
+	log       *slog.Logger
+	past      func() (index uint64, known bool)
+	clock     atomic.Int64 // see ClockAhead
+	bugs      bugs
+	unwatched atomic.Pointer[[]string]
+	reports   atomic.Pointer[map[string]actors.MemberReported]
 }
 
 // Server gives an observer access to the log and the state of a server.
@@ -54,6 +55,9 @@ func (o *Observer) ClockAhead() time.Duration { return time.Duration(o.clock.Loa
 func (o *Observer) Reports() map[string]actors.MemberReported {
 	return *cmp.Or(o.reports.Load(), new(map[string]actors.MemberReported))
 }
+
+// Unwatched returns the jobs whose triggers had no member when this one last was the leader. It must not be modified.
+func (o *Observer) Unwatched() []string { return *cmp.Or(o.unwatched.Load(), new([]string)) }
 
 // clockCompared logs when the machine's clock becomes wrong, and when it is correct again.
 func (o *Observer) clockCompared(ahead time.Duration) {
@@ -109,6 +113,8 @@ func (o *Observer) Emit(actor string, event any) {
 		maps.Copy(all, o.Reports())
 		all[e.Member] = e
 		o.reports.Store(&all)
+	case actors.Unwatched:
+		o.unwatched.Store(&e.Jobs)
 	case actors.SessionOpened:
 		o.log.Info("member is ready to run jobs", "member", e.Member, "incarnation", e.Incarnation)
 	case actors.SessionClosed:

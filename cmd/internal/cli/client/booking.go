@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"time"
 
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -24,9 +25,24 @@ func (c *Client) Book(ctx context.Context, job, at, key string, values map[strin
 	return b, c.doWith(ctx, http.MethodPost, jobPath(job, "bookings"), v, valuesBody(values), &b)
 }
 
-// Bookings returns the first waiting bookings of a job, by time, and the number of all. limit 0 is the server's default.
-func (c *Client) Bookings(ctx context.Context, job string, limit int) (all []api.Booking, total int, err error) {
-	header, err := c.roundTrip(ctx, public.Request{Path: jobPath(job, "bookings"), Query: query("limit", api.FormatID(uint64(limit)))}, &all)
+// BookingQuery selects a page of a job's bookings. Its zero value is the first page of those that wait.
+type BookingQuery struct {
+	Failed bool        // those whose last run has failed or was lost instead
+	After  api.Booking // the last of the previous page
+	Limit  int         // 0: the server's default
+}
+
+// Bookings returns a page of a job's bookings, by time, and the number of all.
+func (c *Client) Bookings(ctx context.Context, job string, q BookingQuery) (all []api.Booking, total int, err error) {
+	v := query("limit", api.FormatID(uint64(q.Limit)))
+	if q.Failed {
+		v.Set("failed", "true")
+	}
+	if q.After.Key != "" {
+		v.Set("after", q.After.At.Format(time.RFC3339Nano))
+		v.Set("after_key", q.After.Key)
+	}
+	header, err := c.roundTrip(ctx, public.Request{Path: jobPath(job, "bookings"), Query: v}, &all)
 	total, _ = strconv.Atoi(header.Get("X-Total-Count"))
 	return all, total, err
 }
@@ -39,4 +55,9 @@ func (c *Client) Booking(ctx context.Context, job, key string) (b api.Booking, e
 // CancelBooking cancels a booking that waits, and returns it.
 func (c *Client) CancelBooking(ctx context.Context, job, key string) (b api.Booking, err error) {
 	return b, c.do(ctx, http.MethodDelete, jobPath(job, "bookings", key), nil, &b)
+}
+
+// RetryBooking runs a booking again, with values in the place of those of their names, and returns the repair.
+func (c *Client) RetryBooking(ctx context.Context, job, key string, values map[string]string) (parts []api.Execution, err error) {
+	return parts, c.do(ctx, http.MethodPost, jobPath(job, "bookings", key, "retry"), valuesBody(values), &parts)
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,7 +24,7 @@ import (
 type JobQuery struct {
 	Text     string            // in the name or the display name
 	Search   string            // in these, the owner or the command, ignoring case
-	Status   string            // success, failed, cancelled or untriggered
+	Status   string            // such as succeeded or failed
 	Disabled string            // true or false
 	Metadata map[string]string // all must match
 	Scope    string
@@ -35,7 +36,7 @@ func (q JobQuery) values() url.Values {
 	v := url.Values{}
 	set(v, "q", q.Text)
 	set(v, "search", q.Search)
-	set(v, "status", q.Status)
+	set(v, "status", strings.ReplaceAll(q.Status, "succeeded", "success")) // Dkron's word
 	set(v, "disabled", q.Disabled)
 	set(v, "_sort", q.Sort)
 	if q.Desc {
@@ -77,6 +78,7 @@ func setFrom(v url.Values, from time.Time) {
 
 // Jobs lists the jobs that match a query.
 func (c *Client) Jobs(ctx context.Context, q JobQuery) (jobs []api.Job, err error) {
+	q.Scope = cmp.Or(q.Scope, c.scope) // older members know only this filter, and commands act on the result
 	err = c.get(ctx, "/v1/jobs", q.values(), &jobs)
 	if search := strings.ToLower(strings.TrimSpace(q.Search)); search != "" { // older members ignore the parameter
 		jobs = slices.DeleteFunc(jobs, func(j api.Job) bool { return !containsText(j, search) })
@@ -167,6 +169,7 @@ type ExecutionQuery struct {
 	Cause   string    // same
 	Member  string    // with an attempt on this member
 	Reason  string    // one or more, comma-separated
+	Search  string    // text in a value, the booking's key, or who started it
 	From    time.Time // earliest creation
 	Limit   int       // 0: all
 	NoSkips bool      // without skipped executions
@@ -203,10 +206,11 @@ func (c *Client) WhyDue(ctx context.Context, job, due string) (why api.Why, err 
 
 func (q ExecutionQuery) values() (path string, v url.Values) {
 	v = url.Values{}
-	set(v, "state", q.State)
+	set(v, "state", strings.ReplaceAll(q.State, "success", "succeeded"))
 	set(v, "cause", q.Cause)
 	set(v, "member", q.Member)
 	set(v, "reason", q.Reason)
+	set(v, "search", q.Search)
 	setFrom(v, q.From)
 	if q.NoSkips {
 		v.Set("skipped", "false")

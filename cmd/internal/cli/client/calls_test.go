@@ -62,11 +62,11 @@ func TestCallsAreRequests(t *testing.T) {
 
 		`POST /v1/jobs/a/run?strict=true {"n":"1"}`: func(ctx context.Context, c *Client) { c.RunWith(ctx, "a", "", map[string]string{"n": "1"}) },
 		"POST /v1/jobs/a/bookings?at=2h&key=k":      func(ctx context.Context, c *Client) { c.Book(ctx, "a", "2h", "k", nil) },
-		"GET /v1/jobs/a/bookings?limit=5":           func(ctx context.Context, c *Client) { c.Bookings(ctx, "a", 5) },
+		"GET /v1/jobs/a/bookings?limit=5":           func(ctx context.Context, c *Client) { c.Bookings(ctx, "a", BookingQuery{Limit: 5}) },
 		"GET /v1/jobs/a/bookings/%2Fin%2Fa":         func(ctx context.Context, c *Client) { c.Booking(ctx, "a", "/in/a") },
 		"DELETE /v1/jobs/a/bookings/k":              func(ctx context.Context, c *Client) { c.CancelBooking(ctx, "a", "k") },
-		"POST /v1/executions/7/retry":               func(ctx context.Context, c *Client) { c.Retry(ctx, "7") },
-		`POST /v1/executions/7/done {"rows":"0"}`:   func(ctx context.Context, c *Client) { c.MarkDone(ctx, "7", map[string]string{"rows": "0"}) },
+		"POST /v1/executions/7/retry":               func(ctx context.Context, c *Client) { c.Retry(ctx, "7", nil) },
+		`POST /v1/executions/7/done {"rows":"0"}`:   func(ctx context.Context, c *Client) { c.MarkDone(ctx, "7", map[string]string{"rows": "0"}, false) },
 
 		"GET /v1/members":                             func(ctx context.Context, c *Client) { c.Members(ctx) },
 		"DELETE /v1/members/m%201":                    func(ctx context.Context, c *Client) { c.RemoveMember(ctx, "m 1") },

@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	public "github.com/orrery-scheduler/orrery/cmd/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
@@ -33,6 +35,7 @@ var (
 type Config struct {
 	Address    string        // http://host:port or https://…; without a scheme it is http
 	Token      string        // "" for none
+	IDTokens   IDTokens      // to exchange for tokens, in place of Token; nil for none
 	CAFile     string        // trusted certificates; "" for the system's
 	ServerName string        // expected name in the certificate; "" for the address's host
 	SkipVerify bool          // skip TLS verification (insecure)
@@ -46,15 +49,31 @@ type Config struct {
 type Client struct {
 	public   *public.Client
 	hasToken bool
+	scope    string // see Within
 }
 
-// New returns a client. It does not connect yet.
+// New returns a client. It only connects to exchange an ID token, so that a refusal is not retried like a lost request.
 func New(cfg Config) (_ *Client, err error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if transport.TLSClientConfig, err = TLS(cfg); err != nil {
 		return nil, err
 	}
-	c := &Client{hasToken: cfg.Token != ""}
+	if cfg.IDTokens == nil {
+		return newClient(cfg, transport)
+	}
+	anonymous, err := newClient(cfg, transport)
+	if err != nil {
+		return nil, err
+	}
+	e := &exchanger{transport: transport, exchange: func(ctx context.Context) (api.Exchanged, error) { return anonymous.Exchange(ctx, cfg.IDTokens) }}
+	if _, err := e.current(context.Background()); err != nil {
+		return nil, err
+	}
+	return newClient(cfg, e)
+}
+
+func newClient(cfg Config, transport http.RoundTripper) (_ *Client, err error) {
+	c := &Client{hasToken: cfg.Token != "" || cfg.IDTokens != nil}
 	c.public, err = public.New(cfg.Address, public.Options{
 		Token: cfg.Token, Header: cfg.Header, HTTPClient: &http.Client{Transport: transport},
 		Patience: cmp.Or(cfg.Patience, -1), Consistent: cfg.Latest, Notice: cfg.Notice,
@@ -63,6 +82,26 @@ func New(cfg Config) (_ *Client, err error) {
 		return nil, c.convert(err)
 	}
 	return c, nil
+}
+
+// Within returns a client that reads only what belongs to a scope, or everything for "". Writes are not affected.
+func (c *Client) Within(scope string) *Client {
+	within := *c
+	within.scope = scope
+	return &within
+}
+
+// Scope returns the scope that the client is within, or "".
+func (c *Client) Scope() string { return c.scope }
+
+// narrow limits a request that reads to the client's scope.
+func (c *Client) narrow(r public.Request) public.Request {
+	if c.scope != "" && cmp.Or(r.Method, http.MethodGet) == http.MethodGet {
+		narrowed := url.Values{"scope": {c.scope}}
+		maps.Copy(narrowed, r.Query)
+		r.Query = narrowed
+	}
+	return r
 }
 
 // TLS returns the TLS configuration for cfg.
@@ -126,13 +165,13 @@ const headerMember = "X-Whom"
 
 // open returns a successful response. The caller must close its body.
 func (c *Client) open(ctx context.Context, r public.Request) (*http.Response, error) {
-	response, err := c.public.Open(ctx, r)
+	response, err := c.public.Open(ctx, c.narrow(r))
 	return response, c.convert(err)
 }
 
 // roundTrip decodes the response into out, unless that is nil.
 func (c *Client) roundTrip(ctx context.Context, r public.Request, out any) (http.Header, error) {
-	header, err := c.public.Do(ctx, r, out)
+	header, err := c.public.Do(ctx, c.narrow(r), out)
 	return header, c.convert(err)
 }
 

@@ -11,8 +11,8 @@ import (
 )
 
 // Retry runs again what did not succeed in an execution, or after it. It returns the parts of the first repair.
-func (c *Client) Retry(ctx context.Context, id string) (parts []api.Execution, err error) {
-	return parts, c.do(ctx, http.MethodPost, "/v1/executions/"+url.PathEscape(id)+"/retry", nil, &parts)
+func (c *Client) Retry(ctx context.Context, id string, values map[string]string) (parts []api.Execution, err error) {
+	return parts, c.do(ctx, http.MethodPost, "/v1/executions/"+url.PathEscape(id)+"/retry", valuesBody(values), &parts)
 }
 
 // Release lets an execution start that waits for other jobs, a pause or its job to be enabled.
@@ -21,8 +21,8 @@ func (c *Client) Release(ctx context.Context, id string) (parts []api.Execution,
 }
 
 // MarkDone repairs an execution without running it, and returns the repair.
-func (c *Client) MarkDone(ctx context.Context, id string, results map[string]string) (parts []api.Execution, err error) {
-	return parts, c.do(ctx, http.MethodPost, "/v1/executions/"+url.PathEscape(id)+"/done", valuesBody(results), &parts)
+func (c *Client) MarkDone(ctx context.Context, id string, results map[string]string, force bool) (parts []api.Execution, err error) {
+	return parts, c.doWith(ctx, http.MethodPost, "/v1/executions/"+url.PathEscape(id)+"/done", flag("force", force), valuesBody(results), &parts)
 }
 
 // Wait is [public.Client.Wait] for an execution.

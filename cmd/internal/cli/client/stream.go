@@ -46,7 +46,7 @@ func (c *Client) Follow(ctx context.Context, job, id string, attempt int, after 
 func (c *Client) Digests(ctx context.Context, job string, each func(api.Digest) error) error {
 	query := url.Values{"digest": {"true"}}
 	set(query, "job", job)
-	for e, err := range c.public.Events(ctx, public.Request{Path: "/v1/events", Query: query}) {
+	for e, err := range c.public.Events(ctx, c.narrow(public.Request{Path: "/v1/events", Query: query})) {
 		d := api.Digest{More: true, Cluster: true}
 		switch e.Name {
 		case "digest":

@@ -258,25 +258,43 @@ func TestAddressesChange(t *testing.T) {
 	}
 	c, b := begin(t, 3, 3, true, nil)
 	b.leader()
-	for i, s := range c.servers {
-		s.stop()
-		b.all[i].term = 0
-	}
-	for _, s := range c.servers {
-		s.address = networktest.Address(t)
-	}
-	for _, s := range c.servers {
-		s.start()
-	}
-	c.reaches("that the log knows the addresses", func() bool {
-		peers := c.servers[b.leader()].log.Peers()
-		for i, p := range peers {
-			if p.Address != c.servers[i].address {
-				return false
-			}
+	restartAt := func(addresses ...string) {
+		want := map[raft.ServerID]raft.ServerAddress{}
+		for i, s := range c.servers {
+			s.stop()
+			b.all[i].term, want[raft.ServerID(s.name)] = 0, raft.ServerAddress(addresses[i])
 		}
-		return true
-	})
+		for i, s := range c.servers {
+			s.address = addresses[i]
+		}
+		for _, s := range c.servers {
+			s.start()
+		}
+		c.reaches("that the log knows the addresses", func() bool {
+			return !slices.ContainsFunc(c.servers[b.leader()].log.configuration().Servers, func(m raft.Server) bool { return m.Address != want[m.ID] })
+		})
+	}
+	x, y, z := networktest.Address(t), networktest.Address(t), networktest.Address(t)
+	restartAt(x, y, z)
+	restartAt(y, z, x) // as containers do that start in another order
+	restartAt(z, y, x)
+}
+
+// Without a leader, the log cannot record an address.
+func TestPeersHaveTheirCurrentAddresses(t *testing.T) {
+	t.Parallel()
+	c, b := begin(t, 2, 2, false, func(cfg *Config) { cfg.tune = steady })
+	c.servers[0].elect()
+	b.votersReach("s1", "s2")
+	lead := b.leader()
+	other := c.servers[1-lead].log
+	c.reaches("that both know the servers", func() bool { return len(other.Peers()) == 2 })
+	known := c.known()
+	c.servers[lead].stop()
+	known[lead].Address = networktest.Address(t)
+	if other.Reconcile(known); other.Peers()[lead].Address != known[lead].Address {
+		t.Errorf("%+v, want %s", other.Peers(), known[lead].Address)
+	}
 }
 
 // TestRemovePeer checks the cases in which RemovePeer must fail.

@@ -53,7 +53,7 @@ type Server struct {
 //     caught up. A server removed by an operator is added again only after it has restarted, or
 //     failed and returned.
 //   - The leader records changed addresses. A dead server is removed when another one takes its
-//     address, because raft requires unique addresses.
+//     address, because raft requires unique addresses. Servers may also exchange theirs.
 //   - The leader removes a server that left or became an agent. It also removes one that was dead
 //     for Config.DeadAfter under this leader, if a majority of the others is alive. A server that
 //     was alive but accepted no entries for that long is demoted until it has caught up.
@@ -151,12 +151,13 @@ func (l *Log) changeFor(s Server, members []raft.Server) *configChange {
 		return nil
 	case (i < 0 || members[i].Address != address) && l.formerAt(address, members) != "":
 		return l.remove(l.formerAt(address, members), s.Name+" has its address")
+	case (i < 0 || members[i].Address != address) && l.movedFrom(address, members) >= 0:
+		former := members[l.movedFrom(address, members)]
+		return l.move(former, raft.ServerAddress(former.ID+".invalid:0")) // its own may be taken too; raft dials that of gossip meanwhile
 	case i < 0:
 		return &configChange{"add " + s.Name + " as a non-voter", func() raft.IndexFuture { return l.raft.AddNonvoter(id, address, 0, configTimeout) }}
-	case members[i].Suffrage == raft.Voter && members[i].Address != address:
-		return &configChange{"move " + s.Name + " to " + s.Address, func() raft.IndexFuture { return l.raft.AddVoter(id, address, 0, configTimeout) }}
-	case members[i].Suffrage != raft.Voter && members[i].Address != address:
-		return &configChange{"move non-voter " + s.Name + " to " + s.Address, func() raft.IndexFuture { return l.raft.AddNonvoter(id, address, 0, configTimeout) }}
+	case members[i].Address != address:
+		return l.move(members[i], address)
 	case members[i].Suffrage != raft.Voter && !s.Unfit && l.lag(id) <= window && !l.stalled(id):
 		return &configChange{"promote " + s.Name + " to voter", func() raft.IndexFuture { return l.raft.AddVoter(id, address, 0, configTimeout) }}
 	}
@@ -173,6 +174,22 @@ func (l *Log) formerAt(address raft.ServerAddress, members []raft.Server) raft.S
 		return ""
 	}
 	return members[i].ID
+}
+
+// movedFrom returns the index of the server that the configuration lists at an address and gossip at another, or -1.
+func (l *Log) movedFrom(address raft.ServerAddress, members []raft.Server) int {
+	return slices.IndexFunc(members, func(m raft.Server) bool {
+		i := indexOf(l.servers, string(m.ID))
+		return m.Address == address && i >= 0 && l.servers[i].Address != "" && l.servers[i].Address != string(address)
+	})
+}
+
+func (l *Log) move(m raft.Server, to raft.ServerAddress) *configChange {
+	text, add := "move ", l.raft.AddVoter
+	if m.Suffrage != raft.Voter {
+		text, add = "move non-voter ", l.raft.AddNonvoter
+	}
+	return &configChange{text + string(m.ID) + " to " + string(to), func() raft.IndexFuture { return add(m.ID, to, 0, configTimeout) }}
 }
 
 // foreign reports whether a server belongs to another cluster.
@@ -234,7 +251,7 @@ func (l *Log) alive(id raft.ServerID) bool {
 type Peer struct {
 	Node    string // the member's name
 	ID      string // the raft server id, which equals the name
-	Address string
+	Address string // the one that is dialled, even if the log does not have it yet
 	Leader  bool
 	Voter   bool
 }
@@ -245,7 +262,7 @@ func (l *Log) Peers() []Peer {
 	var peers []Peer
 	for _, s := range l.configuration().Servers {
 		peers = append(peers, Peer{
-			Node: string(s.ID), ID: string(s.ID), Address: string(s.Address),
+			Node: string(s.ID), ID: string(s.ID), Address: string(cmp.Or(l.gossipAddress(s.ID), s.Address)),
 			Leader: string(s.ID) == leader, Voter: s.Suffrage == raft.Voter,
 		})
 	}

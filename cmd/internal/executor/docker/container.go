@@ -60,6 +60,9 @@ func (c *container) run(j job) task.Exit {
 	if err := c.ensureImage(c.termed, j); err != nil {
 		return notStarted("get the image "+j.Image, err)
 	}
+	if err := c.chooseProgram(c.termed, &j); err != nil {
+		return notStarted("inspect the image "+j.Image, err)
+	}
 	j.Labels[secretsLabel] = locateSecrets(c.out.Secrets, j)
 	err := c.call(c.killed, "POST", "/containers/create?name="+c.name, j.spec, nil) // if Term interrupted it, it could take effect after the removal
 	if c.absent = statusOf(err) != 0; err != nil {

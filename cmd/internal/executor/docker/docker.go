@@ -50,6 +50,7 @@ type job struct {
 	spec
 	pull, login string
 	payload     []byte // nil: none
+	script      string // runs in the shell instead of Cmd if the image has no entrypoint; "": none
 }
 
 // Plan is the [task.Planner] of docker attempts.
@@ -98,28 +99,52 @@ func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
 	host.Binds, host.NetworkMode, host.Init = o.Mounts("volumes"), o.Text("network"), o.Switch("init")
 	host.Memory, host.MemorySwap, host.NanoCpus = o.Size("mem_limit"), o.Size("mem_limit"), int64(o.Decimal("cpus")*1e9)
 	var env task.Variables
-	for _, v := range append(task.Environment(run), o.Variables("env")...) {
+	for _, v := range task.Environment(run) {
+		env.Set(v.Name, v.Value)
+	}
+	env.Set(orrery.ResultsVariable, resultsFile)
+	j.Entrypoint, j.Cmd = o.Arguments("entrypoint", env.Get), o.Arguments("args", env.Get) // before env, which may have secrets
+	for _, v := range o.Variables("env") {
 		env.Set(v.Name, v.Value)
 	}
 	env.Set(orrery.ResultsVariable, resultsFile)
 	j.Env = env.Lines
-	if o.Has("command") {
-		command, err := task.ReadCommand(run, o)
-		if err != nil {
-			return j, err
-		}
-		if j.Cmd = command.Args; command.Shell {
-			j.Entrypoint, j.Cmd = command.Args[:1], command.Args[1:]
-		}
+	if !o.Has("command") {
+		return j, o.Err()
+	}
+	if words, script := o.Words("command"); len(words) > 0 && !o.Has("shell") {
+		j.Cmd, j.script = words, script
+		return j, o.Err()
+	}
+	command, err := task.ReadCommand(run, o)
+	if err != nil {
+		return j, err
+	}
+	if j.Cmd = command.Args; command.Shell {
+		j.Entrypoint, j.Cmd = command.Args[:1], command.Args[1:]
 	}
 	return j, o.Err()
+}
+
+// chooseProgram gives a command such as exit 1 to the shell, unless there is an entrypoint to take it.
+func (e engine) chooseProgram(ctx context.Context, j *job) error {
+	if j.script == "" || j.Entrypoint != nil {
+		return nil
+	}
+	var image struct{ Config struct{ Entrypoint []string } }
+	err := e.call(ctx, "GET", "/images/"+j.Image+"/json", nil, &image)
+	if strings.Join(image.Config.Entrypoint, "") == "" {
+		j.Entrypoint, j.Cmd = []string{orrery.DefaultShell}, []string{"-c", j.script}
+	}
+	return err
 }
 
 // ensureImage pulls the job's image if its option pull says so.
 func (e engine) ensureImage(ctx context.Context, j job) error {
 	if j.pull != "always" {
 		err := e.call(ctx, "GET", "/images/"+j.Image+"/json", nil, nil)
-		if statusOf(err) != http.StatusNotFound {
+		beingPulled := statusOf(err) == http.StatusInternalServerError && j.pull != "never" // Podman cannot describe it yet
+		if statusOf(err) != http.StatusNotFound && !beingPulled {
 			return err
 		}
 		if j.pull == "never" {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 )
 
 // attach returns the output of a container that is about to start, and sends its input. Unlike the
@@ -113,7 +114,7 @@ func (c *container) readResults() (map[string]string, error) {
 	case statusOf(err) == http.StatusNotFound:
 		return nil, nil
 	case err != nil:
-		return c.out.Masks.Results(nil, err)
+		return task.ReadResults(nil, err)
 	}
 	defer answer.Close()
 	archive := tar.NewReader(answer)
@@ -124,7 +125,7 @@ func (c *container) readResults() (map[string]string, error) {
 	case err == nil && file.Typeflag != tar.TypeReg:
 		err = errors.New("not a regular file")
 	}
-	return c.out.Masks.Results(archive, err)
+	return task.ReadResults(archive, err)
 }
 
 // secretsLabel says where the secrets are in a container's environment, so that the next supervisor

@@ -27,3 +27,6 @@ func CheckRunAs(runAs string) error {
 	}
 	return nil
 }
+
+// CanRun reports whether a user may run a program. Without modes, that is assumed.
+func CanRun(name, program string) bool { return true }

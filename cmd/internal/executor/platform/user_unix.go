@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
+	"math"
 	"os"
 	"os/exec"
 	"os/user"
@@ -112,6 +113,16 @@ func (u User) CanEnter(dir string) bool {
 			return true
 		}
 	}
+}
+
+// CanRun reports whether a user may run a program, by its mode and those of its directories. An unknown user is one
+// who owns none of them.
+func CanRun(name, program string) bool {
+	u, err := findUser("user", name)
+	if err != nil {
+		u.Credential = &syscall.Credential{Uid: math.MaxUint32, Gid: math.MaxUint32}
+	}
+	return u.CanEnter(program) // the same bit permits both
 }
 
 // DefaultDir returns the default working directory of the user's jobs: the supervisor's (""), or

@@ -205,7 +205,7 @@ func (sh *Executor) run(fence orrery.Fence, cmd *program, u platform.User, c com
 		pipes.drain(drained, sh.reaper, len(left.alive) > 0)
 		left.report(out)
 		j.remove(left)
-		e.Results, e.BadResults = c.results.take(u, out.Masks)
+		e.Results, e.BadResults = c.results.take(u)
 		ended(e)
 	}()
 	return j, nil

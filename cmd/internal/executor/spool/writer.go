@@ -44,8 +44,8 @@ type Dir struct {
 
 	mu     sync.Mutex
 	limits Limits
-	total  int64    // of all files, in whole blocks
-	old    []closed // files of ended attempts, oldest first
+	total  int64               // of all files, in whole blocks
+	old    map[string]*holding // by scope
 }
 
 type closed struct {
@@ -63,16 +63,20 @@ func Create(path string) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read spool: %w", err)
 	}
-	d := &Dir{path: path, limits: Limits{}.withDefaults()}
+	d := &Dir{path: path, limits: Limits{}.withDefaults(), old: map[string]*holding{}}
+	var found []closed
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil || !info.Mode().IsRegular() {
 			continue // deleted in the meantime, or not ours
 		}
-		d.old = append(d.old, closed{e.Name(), cost(info.Size()), info.ModTime()})
-		d.total += cost(info.Size())
+		found = append(found, closed{e.Name(), cost(info.Size()), info.ModTime()})
 	}
-	slices.SortFunc(d.old, func(a, b closed) int { return a.at.Compare(b.at) })
+	slices.SortFunc(found, func(a, b closed) int { return a.at.Compare(b.at) })
+	scopes := scopesIn(path, entries)
+	for _, c := range found {
+		d.keep(scopes[c.name], c)
+	}
 	return d, nil
 }
 
@@ -86,27 +90,43 @@ func (d *Dir) Limit(l Limits) {
 	d.Sweep()
 }
 
-// Sweep deletes files that are too old, and the oldest ones beyond the total limit. Files being
-// written stay.
+// Sweep deletes files that are too old, and more beyond the total limit. Files being written stay.
 func (d *Dir) Sweep() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	before := time.Now().Add(-d.limits.Age)
-	var busy []closed
-	for len(d.old) > 0 && (d.total > d.limits.Total || d.old[0].at.Before(before)) {
-		oldest := d.old[0]
-		d.old = d.old[1:]
-		path := filepath.Join(d.path, oldest.name)
+	busy := map[string]int{} // how many of a scope's oldest files are being written
+	for {
+		scope, some := d.nextToDelete(before, busy)
+		if !some {
+			return
+		}
+		path := filepath.Join(d.path, d.old[scope].files[busy[scope]].name)
 		if written(path) {
-			busy = append(busy, oldest)
+			busy[scope]++
 			continue
 		}
-		d.total -= oldest.cost
-		_ = os.Remove(path) // if this fails, the next start finds the file again
+		d.forget(scope, busy[scope])
+		if _ = os.Remove(path); scope != "" { // if this fails, the next start finds the file again
+			_ = os.Remove(path + scopeSuffix)
+		}
 	}
-	if busy != nil {
-		d.old = append(busy, d.old...)
+}
+
+// nextToDelete returns a scope whose oldest file, after those that are busy, is from before a time; or else, beyond the
+// total limit, the scope that has most.
+func (d *Dir) nextToDelete(before time.Time, busy map[string]int) (scope string, some bool) {
+	var most int64
+	for name, h := range d.old {
+		switch {
+		case busy[name] == len(h.files):
+		case h.files[busy[name]].at.Before(before):
+			return name, true
+		case h.cost > most:
+			scope, most = name, h.cost
+		}
 	}
+	return scope, most > 0 && d.total > d.limits.Total
 }
 
 // Writer writes one attempt's output. It creates the file with the first byte. It is safe for
@@ -114,6 +134,7 @@ func (d *Dir) Sweep() {
 type Writer struct {
 	dir     *Dir
 	attempt orrery.AttemptID
+	scope   string
 	limit   int64
 
 	mu        sync.Mutex
@@ -130,6 +151,12 @@ func (d *Dir) Writer(a orrery.AttemptID) *Writer {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return &Writer{dir: d, attempt: a, limit: d.limits.Attempt}
+}
+
+// InScope says which scope the output counts for, before the first write. It returns w.
+func (w *Writer) InScope(scope string) *Writer {
+	w.scope = scope
+	return w
 }
 
 // Resume returns a writer that continues the output of an attempt whose supervisor died, after
@@ -149,9 +176,11 @@ func (d *Dir) Resume(a orrery.AttemptID, each func(Record)) *Writer {
 	w.file, w.err = f, f.Truncate(w.size) // without a torn record, or the last one
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if i := slices.IndexFunc(d.old, func(c closed) bool { return c.name == a.String() }); i >= 0 {
-		d.total -= d.old[i].cost // Close counts it
-		d.old = slices.Delete(d.old, i, i+1)
+	for scope, h := range d.old {
+		if i := slices.IndexFunc(h.files, func(c closed) bool { return c.name == a.String() }); i >= 0 {
+			w.scope = scope
+			d.forget(scope, i) // Close counts it
+		}
 	}
 	return w
 }
@@ -179,6 +208,7 @@ func (w *Writer) append(stream Stream, p []byte) bool {
 			return false
 		}
 		write(w.file)
+		markScope(w.file.Name(), w.scope)
 	}
 	record := make([]byte, header, header+len(p))
 	record[0] = byte(stream)
@@ -218,14 +248,13 @@ func (w *Writer) Close() (truncated bool, err error) {
 	}
 	w.append(ended, append([]byte{left}, w.why...)) // without it, a reader needs another source for the end
 	_ = w.file.Close()
-	w.dir.ended(w.attempt, w.size)
+	w.dir.ended(w.attempt, w.scope, w.size)
 	return w.truncated, w.err
 }
 
-func (d *Dir) ended(a orrery.AttemptID, size int64) {
+func (d *Dir) ended(a orrery.AttemptID, scope string, size int64) {
 	d.mu.Lock()
-	d.total += cost(size)
-	d.old = append(d.old, closed{a.String(), cost(size), time.Now()})
+	d.keep(scope, closed{a.String(), cost(size), time.Now()})
 	d.mu.Unlock()
 	d.Sweep()
 }

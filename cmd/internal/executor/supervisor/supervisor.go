@@ -430,7 +430,7 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 	case e.Reason != "":
 		s.end(p, e.Reason, e)
 	case e.Code == 0 && e.BadResults != nil:
-		s.end(p, orrery.ReasonResults, task.Exit{Message: e.BadResults.Error()})
+		s.end(p, orrery.ReasonResults, task.Exit{Message: p.out.Masks.Apply(e.BadResults.Error())})
 	case e.Code == 0:
 		s.end(p, orrery.ReasonNone, e)
 	default:
@@ -444,7 +444,7 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 		t.Stop()
 	}
 	p.step = recording
-	p.result.Reason, p.result.ExitCode, p.result.Results = reason, e.Code, e.Results
+	p.result.Reason, p.result.ExitCode = reason, e.Code
 	p.result.Succeeded = reason == orrery.ReasonNone
 	switch {
 	case p.startedAt != 0: // the wall clock may have jumped since
@@ -458,12 +458,13 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 		p.result.Started = time.Time{}
 	}
 	p.failure = p.failureLine(reason, e)
-	go s.finalize(p)
+	go s.finalize(p, e.Results)
 }
 
 // finalize records on disk how p ended, and then reports it, even if the disk fails: the leader
 // records it too.
-func (s *Supervisor) finalize(p *process) {
+func (s *Supervisor) finalize(p *process, results map[string]string) {
+	s.setResults(p, results)
 	p.out.Flush()
 	p.out.Spool.Failed(p.failure)
 	truncated, err := p.out.Spool.Close()
@@ -489,17 +490,6 @@ func (s *Supervisor) recordEnd(p *process) {
 	if err := s.journal.recordEnd(&supervisorpb.Held{Run: p.run, Ended: wire.FromResult(p.result)}); err != nil {
 		s.log.Error("cannot record the result of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
 	}
-}
-
-// setOutput sets the record's output from the end of what p wrote. The output is no longer than
-// what later stages keep, so they never cut off the reason of a failure.
-func (p *process) setOutput(t *spool.Tail, truncated bool) {
-	n := orrery.MaxChainOutput
-	if p.failure != "" {
-		n = orrery.MaxOutputTail
-	}
-	p.result.Output, p.result.Truncated = t.Show(p.failure, n)
-	p.result.Truncated = p.result.Truncated || truncated
 }
 
 // forget drops what is known about an ended process.

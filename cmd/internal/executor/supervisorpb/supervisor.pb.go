@@ -466,11 +466,12 @@ type Settings struct {
 	SpoolMaxBytes     int64                  `protobuf:"varint,3,opt,name=spool_max_bytes,json=spoolMaxBytes,proto3" json:"spool_max_bytes,omitempty"`
 	SpoolMaxAgeNs     int64                  `protobuf:"varint,4,opt,name=spool_max_age_ns,json=spoolMaxAgeNs,proto3" json:"spool_max_age_ns,omitempty"`
 	SpoolAttemptBytes int64                  `protobuf:"varint,5,opt,name=spool_attempt_bytes,json=spoolAttemptBytes,proto3" json:"spool_attempt_bytes,omitempty"`
-	RunAs             string                 `protobuf:"bytes,6,opt,name=run_as,json=runAs,proto3" json:"run_as,omitempty"`                // since protocol 2
-	PluginDirs        []string               `protobuf:"bytes,7,rep,name=plugin_dirs,json=pluginDirs,proto3" json:"plugin_dirs,omitempty"` // searched in order
-	Member            string                 `protobuf:"bytes,8,opt,name=member,proto3" json:"member,omitempty"`                           // the member's name
-	JobEnv            []string               `protobuf:"bytes,9,rep,name=job_env,json=jobEnv,proto3" json:"job_env,omitempty"`             // additional variables that jobs inherit; NAME* matches a prefix
-	Docker            string                 `protobuf:"bytes,10,opt,name=docker,proto3" json:"docker,omitempty"`                          // address of the container engine; "": none
+	RunAs             string                 `protobuf:"bytes,6,opt,name=run_as,json=runAs,proto3" json:"run_as,omitempty"`                 // since protocol 2
+	PluginDirs        []string               `protobuf:"bytes,7,rep,name=plugin_dirs,json=pluginDirs,proto3" json:"plugin_dirs,omitempty"`  // searched in order
+	Member            string                 `protobuf:"bytes,8,opt,name=member,proto3" json:"member,omitempty"`                            // the member's name
+	JobEnv            []string               `protobuf:"bytes,9,rep,name=job_env,json=jobEnv,proto3" json:"job_env,omitempty"`              // additional variables that jobs inherit; NAME* matches a prefix
+	Docker            string                 `protobuf:"bytes,10,opt,name=docker,proto3" json:"docker,omitempty"`                           // address of the container engine; "": none
+	ResultsKey        []byte                 `protobuf:"bytes,11,opt,name=results_key,json=resultsKey,proto3" json:"results_key,omitempty"` // the public key with which secret results are sealed; empty: they are only masked
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -573,6 +574,13 @@ func (x *Settings) GetDocker() string {
 		return x.Docker
 	}
 	return ""
+}
+
+func (x *Settings) GetResultsKey() []byte {
+	if x != nil {
+		return x.ResultsKey
+	}
+	return nil
 }
 
 // Welcome answers Hello. A supervisor that retires holds nothing, is of another release, and
@@ -1586,7 +1594,7 @@ const file_supervisor_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\arelease\x18\x02 \x01(\tR\arelease\x12:\n" +
 	"\bsettings\x18\x03 \x01(\v2\x1e.orrery.supervisor.v1.SettingsR\bsettings\x12 \n" +
-	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\"\xd0\x02\n" +
+	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\"\xf1\x02\n" +
 	"\bSettings\x12#\n" +
 	"\rdisable_shell\x18\x01 \x01(\bR\fdisableShell\x12\x1d\n" +
 	"\n" +
@@ -1600,7 +1608,9 @@ const file_supervisor_proto_rawDesc = "" +
 	"\x06member\x18\b \x01(\tR\x06member\x12\x17\n" +
 	"\ajob_env\x18\t \x03(\tR\x06jobEnv\x12\x16\n" +
 	"\x06docker\x18\n" +
-	" \x01(\tR\x06docker\"\x7f\n" +
+	" \x01(\tR\x06docker\x12\x1f\n" +
+	"\vresults_key\x18\v \x01(\fR\n" +
+	"resultsKey\"\x7f\n" +
 	"\aWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\arelease\x18\x02 \x01(\tR\arelease\x12\x10\n" +

@@ -9,6 +9,7 @@ import (
 	"github.com/kballard/go-shellquote"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -21,7 +22,7 @@ type Command struct {
 
 // ReadCommand converts the options command and shell to a call of that shell, or to split words.
 func ReadCommand(run *orrerypb.RunAttempt, o *orrery.OptionValues) (c Command, err error) {
-	text, shell := strings.TrimRight(strings.ReplaceAll(o.Text("command"), "\r\n", "\n"), "\r"), o.Shell("shell")
+	text, shell := option.CommandText(o.Text("command")), o.Shell("shell")
 	if strings.TrimSpace(text) == "" {
 		return c, orrery.Invalidf("command: missing")
 	}
@@ -71,18 +72,14 @@ func (v *Variables) Set(name, value string) {
 	v.Lines[i] = name + "=" + value
 }
 
-// Results parses the file $ORRERY_RESULTS, unless err says why it could not be opened. Secrets are
-// masked, since results are stored and shown like output.
-func (m Masks) Results(file io.Reader, err error) (map[string]string, error) {
+// ReadResults parses the file $ORRERY_RESULTS, unless err says why it could not be opened. Nothing is masked yet.
+func ReadResults(file io.Reader, err error) (map[string]string, error) {
 	var content []byte
 	if err == nil {
 		content, err = io.ReadAll(io.LimitReader(file, orrery.MaxValueBytes+1))
 	}
 	if err != nil {
 		return nil, orrery.Invalidf("results: read $%s: %v", orrery.ResultsVariable, err)
-	}
-	if len(content) <= orrery.MaxValueBytes { // otherwise it is cut, and masking could make it seem to fit
-		content = []byte(m.Apply(string(content)))
 	}
 	return orrery.ParseResults(content)
 }

@@ -29,15 +29,42 @@ type Output struct {
 	mu      sync.Mutex
 	Spool   *spool.Writer // nil: only the end is kept
 	Tail    *spool.Tail
-	maskers [spool.Stderr + 1]masker // by stream
-	stored  [spool.Stderr + 1]int64  // bytes of each stream, after masking
-	skip    [spool.Stderr + 1]int64  // stored bytes that are being written again, see Rewind
+	Stdout  *spool.Tail                 // of that stream alone
+	maskers [spool.Stderr + 1]masker    // by stream
+	stored  [spool.Stderr + 1]position  // the end of each stream, after masking
+	replays [spool.Stderr + 1]*position // how much of it was written again, see Rewind; nil: all
+}
+
+// position is an offset in a stream at which U+FFFD counts as one byte. So it is the same in
+// Docker's log, which has that character for each byte that is not UTF-8.
+type position struct {
+	offset int64
+	begun  int // how many bytes of U+FFFD precede it
+}
+
+// after returns the position after further bytes.
+func (at position) after(p []byte) position {
+	const replacement = "\ufffd"
+	if at.begun == 0 && bytes.IndexByte(p, replacement[0]) < 0 {
+		return position{offset: at.offset + int64(len(p))}
+	}
+	for _, b := range p {
+		if at.begun > 0 && b == replacement[at.begun] {
+			at.begun = (at.begun + 1) % len(replacement)
+			continue
+		}
+		at = position{offset: at.offset + int64(max(1, at.begun))} // the second byte of another character counts after all
+		if b == replacement[0] {
+			at.begun = 1
+		}
+	}
+	return at
 }
 
 // NewOutput returns the output of an attempt, in which secrets are masked.
 func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, secrets map[string]string) *Output {
 	o := TailOnly(secrets)
-	o.Spool, o.canSkipSpool = dir.Writer(id), len(run.GetProcessors()) == 0
+	o.Spool, o.canSkipSpool = dir.Writer(id).InScope(run.GetConfinement().GetScope()), len(run.GetProcessors()) == 0
 	return o
 }
 
@@ -51,7 +78,7 @@ func ResumeOutput(dir *spool.Dir, id orrery.AttemptID) *Output {
 
 // TailOnly returns an output that only keeps the end, in memory.
 func TailOnly(secrets map[string]string) *Output {
-	o := &Output{Tail: spool.NewTail(orrery.MaxChainOutput)}
+	o := &Output{Tail: spool.NewTail(orrery.MaxChainOutput), Stdout: spool.NewTail(orrery.MaxChainOutput)}
 	o.SetSecrets(secrets)
 	return o
 }
@@ -67,9 +94,8 @@ func (o *Output) SetSecrets(secrets map[string]string) {
 func (o *Output) Rewind() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.skip = o.stored
 	for stream := range o.maskers {
-		o.maskers[stream] = masker{Masks: o.Masks}
+		o.maskers[stream], o.replays[stream] = masker{Masks: o.Masks}, &position{}
 	}
 }
 
@@ -110,10 +136,17 @@ func (o *Output) Bytes() []byte {
 }
 
 func (o *Output) store(stream spool.Stream, p []byte) {
-	repeated := min(o.skip[stream], int64(len(p)))
-	o.skip[stream], p = o.skip[stream]-repeated, p[repeated:]
-	o.stored[stream] += int64(len(p))
+	for replay := o.replays[stream]; replay != nil && len(p) > 0; p = p[1:] {
+		if *replay = replay.after(p[:1]); replay.offset > o.stored[stream].offset {
+			o.replays[stream] = nil
+			break
+		}
+	}
+	o.stored[stream] = o.stored[stream].after(p)
 	_, _ = o.Tail.Write(p)
+	if stream == spool.Stdout {
+		_, _ = o.Stdout.Write(p)
+	}
 	if o.Spool != nil {
 		o.Spool.Write(stream, p)
 	}
@@ -134,7 +167,7 @@ func (o *Output) recordAll(p []byte) bool {
 	if !o.canSkipSpool || len(p) > orrery.MaxOutputTail || len(o.Tail.Bytes()) > 0 {
 		return false
 	}
-	_, _ = o.Tail.Write([]byte(o.Masks.Apply(string(p))))
+	_, _ = io.WriteString(io.MultiWriter(o.Tail, o.Stdout), o.Masks.Apply(string(p)))
 	return true
 }
 
@@ -142,7 +175,7 @@ func (o *Output) recordAll(p []byte) bool {
 func (o *Output) Note(text string) {
 	o.mu.Lock()
 	line := NoteLine(text, o.Tail)
-	clear(o.skip[:])
+	clear(o.replays[:])
 	o.mu.Unlock()
 	o.Write(spool.Stderr, line)
 }
@@ -269,6 +302,15 @@ func (m Masks) partialSuffix(text []byte) (most int) {
 func (m Masks) Apply(text string) string {
 	s := masker{Masks: m}
 	return string(append(s.write([]byte(text)), s.flush()...))
+}
+
+// ApplyWith is Apply with further secrets.
+func (m Masks) ApplyWith(text string, more []string) string {
+	secrets := map[string]string{}
+	for _, value := range more {
+		secrets[value] = value
+	}
+	return slices.Concat(m, MasksOf(secrets)).Apply(text)
 }
 
 // masker masks a text that arrives in pieces. It holds back what may be the beginning of a

@@ -59,7 +59,7 @@ type Exit struct {
 
 	Step string // what it was doing when it ended; "": unknown
 
-	Results    map[string]string // for the jobs after it
+	Results    map[string]string // for the jobs after it; not masked
 	BadResults error             // why they cannot be read, which fails a task that has succeeded
 
 	Survived bool // it continues, as it belongs to another user and may not be signalled

@@ -11,6 +11,12 @@ import (
 // google is the issuer of all Google accounts, private ones included.
 const google = "https://accounts.google.com"
 
+const authentik = "authentik"
+
+// openToAll are the hosts of other providers at which anyone can get an account. Unlike Google they are accepted without a
+// domain, as in earlier releases, but with a [Provider.Warning].
+var openToAll = []string{"gitlab.com", "codeberg.org", "gitea.com", "huggingface.co", "orcid.org", "slack.com", "login.salesforce.com", "appleid.apple.com"}
+
 // anyTenant are the tenants of Entra ID that stand for everybody's accounts. The last is that of private accounts.
 var anyTenant = []string{"common", "organizations", "consumers", "9188040d-6c67-4c5b-b112-36a304b66dad"}
 
@@ -40,6 +46,15 @@ func CheckIssuer(issuer, domain string) error {
 	return nil
 }
 
+// Warning says how strangers could get a role through this provider, or returns "".
+func (p *Provider) Warning() string {
+	u, err := url.Parse(p.cfg.Issuer)
+	if err != nil || p.cfg.Domain != "" || !slices.Contains(openToAll, strings.ToLower(u.Hostname())) {
+		return ""
+	}
+	return "anyone can get an account at " + u.Hostname() + `, and with it the roles of "*" and of any group whose name is still free there: set oidc-domain`
+}
+
 // Name returns what people call the provider: its brand if the issuer shows it, else its host.
 func (p *Provider) Name() string {
 	u, err := url.Parse(p.cfg.Issuer)
@@ -54,6 +69,8 @@ func (p *Provider) Name() string {
 		return "Okta"
 	case strings.Contains(u.Path, "/realms/"):
 		return "Keycloak"
+	case strings.Contains(u.Path, "/application/o/"):
+		return authentik
 	}
 	return u.Hostname()
 }

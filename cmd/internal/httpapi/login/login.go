@@ -51,6 +51,7 @@ type Config struct {
 	ClientID     string
 	ClientSecret string         // "": a public client
 	Callback     string         // the URL to which the provider returns the browser
+	Scopes       []string       // to ask for, besides openid; none: profile, email and, if the provider lists it, groups
 	GroupsClaim  string         // its name, or a path such as realm_access.roles
 	Domain       string         // to which accounts must belong; "": any
 	Roots        *x509.CertPool // nil: the system's
@@ -66,8 +67,9 @@ type Provider struct {
 // discovery is what a provider has published about itself.
 type discovery struct {
 	*oidc.Provider
-	oauth *oauth2.Config
-	at    time.Time
+	oauth  *oauth2.Config
+	styles []oauth2.AuthStyle // see authStyles
+	at     time.Time
 }
 
 // New returns a provider. It does not connect yet, so an agent starts while the provider is down.
@@ -119,7 +121,7 @@ func (p *Provider) Begin(ctx context.Context, f Flow) (string, error) {
 }
 
 // Finish returns who has logged in, given the query with which the provider returned the browser. Errors are fit to
-// be shown to anyone.
+// be shown to anyone. A person who is identified but refused has an ID and a name.
 func (p *Provider) Finish(ctx context.Context, f Flow, query url.Values) (Person, error) {
 	claims, err := p.redeem(oidc.ClientContext(ctx, p.client), f, query)
 	if err != nil {
@@ -134,6 +136,9 @@ func (p *Provider) redeem(ctx context.Context, f Flow, query url.Values) (claims
 	switch {
 	case f == "" || query.Get("state") != f.State():
 		return nil, errors.New("this login has expired, or was begun in another browser: try again")
+	case query.Get("error") == "invalid_scope": // Keycloak lists the scopes of all its clients
+		return nil, fmt.Errorf("%s refused the login: %s: allow the application these scopes there, or set oidc-scopes to those that it has, such as [profile, email]",
+			p.Name(), describe("invalid_scope", query.Get("error_description")))
 	case query.Has("error"):
 		return nil, fmt.Errorf("%s refused the login: %s", p.Name(), describe(query.Get("error"), query.Get("error_description")))
 	}
@@ -141,13 +146,7 @@ func (p *Provider) redeem(ctx context.Context, f Flow, query url.Values) (claims
 	if err != nil {
 		return nil, err
 	}
-	tokens, err := d.oauth.Exchange(ctx, query.Get("code"), oauth2.VerifierOption(f.derive("verifier")))
-	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok && refusal.ErrorCode != "" {
-		err = errors.New(describe(refusal.ErrorCode, refusal.ErrorDescription))
-		if strings.HasSuffix(refusal.ErrorCode, "_client") {
-			err = fmt.Errorf("%w: check oidc-client-id and oidc-client-secret", err)
-		}
-	}
+	tokens, err := d.exchange(ctx, query.Get("code"), f.derive("verifier"))
 	if err != nil {
 		return nil, fmt.Errorf("%s did not confirm the login: %w", p.Name(), err)
 	}
@@ -183,6 +182,8 @@ func (p *Provider) verify(ctx context.Context, d *discovery, f Flow, tokens *oau
 		return nil, errors.New("it belongs to another login: the nonce differs")
 	case party != "" && party != p.cfg.ClientID:
 		return nil, fmt.Errorf("it was issued to the application %q", party)
+	case party == "" && slices.ContainsFunc(token.Audience, func(a string) bool { return a != p.cfg.ClientID }): // OpenID Connect Core 3.1.3.7
+		return nil, fmt.Errorf("it has the audiences %q, and no claim azp that says to which it was issued: remove the others at the provider", token.Audience)
 	case token.Subject == "":
 		return nil, errors.New("it names nobody: the claim sub is missing")
 	case now.Before(from.Add(-maxSkew)) || now.After(token.Expiry.Add(maxSkew)):
@@ -211,7 +212,7 @@ func (p *Provider) complete(ctx context.Context, d *discovery, c claims, tokens 
 	case info.Subject != c.text("sub"):
 		return fmt.Errorf("the userinfo of %s describes another person than its ID token", p.Name())
 	}
-	c.add(more)
+	c.add(more, p.cfg.GroupsClaim)
 	return nil
 }
 
@@ -225,7 +226,8 @@ func (p *Provider) discover(ctx context.Context) (*discovery, error) {
 		return nil, fmt.Errorf("oidc-issuer is %q, but the provider calls itself %q: they must be equal", p.cfg.Issuer, mismatch.Discovered)
 	}
 	var offers struct {
-		Scopes []string `json:"scopes_supported"`
+		Scopes  []string `json:"scopes_supported"`
+		Methods []string `json:"token_endpoint_auth_methods_supported"`
 	}
 	if err == nil {
 		err = found.Claims(&offers)
@@ -233,15 +235,24 @@ func (p *Provider) discover(ctx context.Context) (*discovery, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is not available; existing logins and tokens still work: %w", p.Name(), err)
 	}
-	scopes := []string{oidc.ScopeOpenID, "profile", "email"}
-	if slices.Contains(offers.Scopes, "groups") { // others refuse a login that asks for it
-		scopes = append(scopes, "groups")
-	}
-	d := &discovery{Provider: found, at: time.Now(), oauth: &oauth2.Config{
-		ClientID: p.cfg.ClientID, ClientSecret: p.cfg.ClientSecret, RedirectURL: p.cfg.Callback, Endpoint: found.Endpoint(), Scopes: scopes,
+	d := &discovery{Provider: found, at: time.Now(), styles: authStyles(p.cfg.ClientSecret, offers.Methods), oauth: &oauth2.Config{
+		ClientID: p.cfg.ClientID, ClientSecret: p.cfg.ClientSecret, RedirectURL: p.cfg.Callback, Endpoint: found.Endpoint(), Scopes: p.scopes(offers.Scopes),
 	}}
 	p.latest.Store(d)
 	return d, nil
+}
+
+// scopes returns those to ask for, given the ones that the provider lists.
+func (p *Provider) scopes(listed []string) []string {
+	switch {
+	case slices.Contains(p.cfg.Scopes, oidc.ScopeOpenID):
+		return p.cfg.Scopes
+	case len(p.cfg.Scopes) > 0:
+		return append([]string{oidc.ScopeOpenID}, p.cfg.Scopes...)
+	case slices.Contains(listed, "groups"): // others refuse a login that asks for it
+		return []string{oidc.ScopeOpenID, "profile", "email", "groups"}
+	}
+	return []string{oidc.ScopeOpenID, "profile", "email"}
 }
 
 // describe formats an error of OAuth 2.0.

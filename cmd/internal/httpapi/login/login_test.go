@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -48,11 +49,14 @@ func logIn(t *testing.T, p *Provider) string {
 	return outcome(p.Finish(t.Context(), f, visit(t, p, f)))
 }
 
+// accountTag matches the tag in a name, which depends on the provider's port.
+var accountTag = regexp.MustCompile(` \(account [0-9a-f]{8}\)`)
+
 func outcome(p Person, err error) string {
 	if err != nil {
-		return "refused: " + err.Error()
+		return accountTag.ReplaceAllString("refused: "+err.Error(), "")
 	}
-	return fmt.Sprintf("%s <%s> %v", p.Name, p.Address, p.Groups)
+	return accountTag.ReplaceAllString(fmt.Sprintf("%s <%s> %v", p.Name, p.Address, p.Groups), "")
 }
 
 func want(t *testing.T, got, part string) {
@@ -78,6 +82,8 @@ func TestClaims(t *testing.T) {
 		"which does not matter with roles":     {token: link, claim: "roles", want: "id-1 <> []"},
 		"Entra ID's short form of that":        {token: object{"hasgroups": true}, want: "too many groups"},
 		"a name with dots":                     {token: object{"https://example.com/groups": "a"}, claim: "https://example.com/groups", want: "[a]"},
+		"a client's id with dots":              {token: object{"resource_access": object{"orrery": object{}, "orrery.example.com": object{"roles": "a"}}}, claim: "resource_access.orrery.example.com.roles", want: "[a]"},
+		"whose roles are in userinfo":          {token: object{"resource_access": object{"other": 1}}, info: object{"resource_access": object{"c": object{"roles": "a"}}}, claim: "resource_access.c.roles", want: "[a]"},
 		"groups as keys":                       {token: object{"groups": object{"b": 1, "a": 2}}, want: "[a b]"},
 		"groups that are no names":             {token: object{"groups": []int{7}}, want: `refused: the claim "groups" contains 7`},
 		"groups that are no list":              {token: object{"groups": true}, want: `refused: the claim "groups" is true`},

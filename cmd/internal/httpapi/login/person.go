@@ -2,18 +2,32 @@ package login
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 // Person is somebody whom the provider has identified.
 type Person struct {
-	Name    string   // for display: the address, else the user name, else the provider's id
+	ID      string   // iss and sub, joined by "#", which no issuer contains. Nothing else is unique, or stays the same
+	Name    string   // for display: the address, else an [access.AccountName]
 	Address string   // the email address in lower case; "": the provider has verified none
 	Groups  []string // sorted
+
+	// Gaps says what the provider has left out that might have given a role, each with its cure.
+	Gaps []string
 }
+
+// maxUserName shortens a user name, so that the tag after it stays in sight. In bytes.
+const maxUserName = 64
 
 // claims are a provider's statements about a person, as decoded from JSON.
 type claims map[string]any
@@ -23,14 +37,18 @@ func (c claims) text(name string) string {
 	return value
 }
 
-// find returns the claim with a name or, failing that, at a path with dots; nil if there is none.
+// find returns the claim with a name or, failing that, at a path with dots; nil if there is none. The steps of the path
+// may contain dots themselves, as a client's id does in resource_access.orrery.example.com.roles.
 func (c claims) find(name string) any {
 	if value, ok := c[name]; ok {
 		return value
 	}
-	outer, rest, _ := strings.Cut(name, ".")
-	if inner, ok := c[outer].(map[string]any); ok {
-		return claims(inner).find(rest)
+	for i, r := range name {
+		if inner, ok := c[name[:i]].(map[string]any); ok && r == '.' {
+			if value := claims(inner).find(name[i+1:]); value != nil {
+				return value
+			}
+		}
 	}
 	return nil
 }
@@ -44,9 +62,12 @@ func (c claims) address() string {
 }
 
 // add adds the claims that c lacks. An address and its verification never come from different sources.
-func (c claims) add(more claims) {
-	if c.address() == "" && more.address() != "" {
-		c["email"], c["email_verified"] = more["email"], true
+func (c claims) add(more claims, groupsClaim string) {
+	if c.address() == "" && (more.address() != "" || c["email"] == nil) {
+		c["email"], c["email_verified"] = more["email"], more["email_verified"]
+	}
+	if c.find(groupsClaim) == nil { // c may have another part of the same object
+		c[groupsClaim] = more.find(groupsClaim)
 	}
 	for name, value := range more {
 		if c[name] == nil && name != "email" && name != "email_verified" {
@@ -84,18 +105,65 @@ func (c claims) groups(claim string) (groups []string, err error) {
 	return slices.Compact(groups), nil
 }
 
-// personOf returns the person whom verified claims describe, if they may log in.
-func (p *Provider) personOf(c claims) (person Person, err error) {
-	person.Address = c.address()
-	person.Name = cmp.Or(person.Address, c.text("preferred_username"), c.text("sub"))
+// personOf returns the person whom verified claims describe. If they may not log in, it has only an ID and a name.
+func (p *Provider) personOf(c claims) (Person, error) {
+	known := Person{ID: c.text("iss") + "#" + c.text("sub"), Name: c.address()}
+	if known.Name == "" {
+		tag := sha256.Sum256([]byte(known.ID))
+		known.Name = access.AccountName(text.Shorten(cmp.Or(c.text("preferred_username"), c.text("sub")), maxUserName), fmt.Sprintf("%x", tag[:4]))
+	}
 	if want := p.cfg.Domain; want != "" && !strings.EqualFold(p.domainOf(c), want) {
-		return Person{}, fmt.Errorf("%s is not a verified account of %s: log in with one that is", person.Name, want)
+		return known, fmt.Errorf("%s is not a verified account of %s: %s", known.Name, want, cmp.Or(p.unverifiedGap(c), "log in with one that is"))
 	}
 	if c.omitsGroups(p.cfg.GroupsClaim) {
-		return Person{}, fmt.Errorf("%s is in too many groups for %s to list them: assign app roles to the groups, and set oidc-groups: roles", person.Name, p.Name())
+		return known, fmt.Errorf("%s is in too many groups for %s to list them: assign app roles to the groups, and set oidc-groups: roles", known.Name, p.Name())
 	}
-	person.Groups, err = c.groups(p.cfg.GroupsClaim)
-	return person, err
+	groups, err := c.groups(p.cfg.GroupsClaim)
+	if err != nil {
+		return known, err
+	}
+	known.Address, known.Groups = c.address(), groups
+	known.Gaps = slices.DeleteFunc([]string{p.groupsGap(c), p.unverifiedGap(c)}, func(gap string) bool { return gap == "" })
+	return known, nil
+}
+
+// groupsGap says how to get a claim with the groups, or returns "" if there is one, or the provider has no groups.
+func (p *Provider) groupsGap(c claims) string {
+	claim := p.cfg.GroupsClaim
+	gap := fmt.Sprintf("%s has sent no claim %q", p.Name(), claim)
+	switch {
+	case c.find(claim) != nil || p.cfg.Issuer == google:
+		return ""
+	case strings.HasPrefix(claim, "realm_access.") || strings.HasPrefix(claim, "resource_access."):
+		return gap + `: by default, Keycloak puts roles only into the access token; turn on "Add to ID token" in their mapper`
+	}
+	return gap + ": add it to the ID token there, or check oidc-groups and oidc-scopes"
+}
+
+// unverifiedGap says why the address in the claims does not count, or returns "" if it does, or there is none.
+func (p *Provider) unverifiedGap(c claims) string {
+	gap := fmt.Sprintf("%s does not mark the address %s as verified", p.Name(), text.Shorten(c.text("email"), maxUserName))
+	switch {
+	case c.text("email") == "" || c.address() != "":
+		return ""
+	case p.Name() == authentik:
+		return gap + ": by default it marks none; use groups, or a scope mapping that sets email_verified if people cannot change their addresses"
+	}
+	return gap + ": verify it there"
+}
+
+// Vouched returns the person in an ID token that a trusted proxy has verified, if they may log in. Neither its signature nor
+// its times are checked: the proxy's session decides, and outlasts the token. Of cfg, only GroupsClaim and Domain count.
+func Vouched(cfg Config, idToken string) (Person, error) {
+	var c claims
+	if parts := strings.Split(idToken, "."); len(parts) == 3 {
+		payload, _ := base64.RawURLEncoding.DecodeString(parts[1])
+		_ = json.Unmarshal(payload, &c) // it then lacks the claims
+	}
+	if cfg.Issuer = c.text("iss"); cfg.Issuer == "" || c.text("sub") == "" {
+		return Person{}, errors.New("expected an ID token with the claims iss and sub")
+	}
+	return (&Provider{cfg: cfg}).personOf(c)
 }
 
 // domainOf returns the domain of an account, or "". At Google the address proves nothing: a private account can have

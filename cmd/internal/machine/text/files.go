@@ -102,7 +102,7 @@ const maxPEM = 1 << 20
 // ReadPEM reads a file of certificates and keys. Text around the PEM blocks may have any encoding. A DER
 // certificate, as exported by Windows, is converted to PEM.
 func ReadPEM(path string) ([]byte, error) {
-	data, err := readRaw(path, maxPEM)
+	data, err := ReadFileRaw(path, maxPEM)
 	if err != nil {
 		return nil, err
 	}

@@ -97,7 +97,7 @@ var nonTextFormats = map[string]string{
 
 // ReadFile reads and decodes a text file of at most limit bytes. Errors contain its name.
 func ReadFile(path string, limit int64) ([]byte, error) {
-	data, err := readRaw(path, limit)
+	data, err := ReadFileRaw(path, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 
 // Read reads and decodes a text of at most limit bytes. Errors contain name.
 func Read(from io.Reader, name string, limit int64) ([]byte, error) {
-	data, err := readAll(from, name, limit)
+	data, err := ReadRaw(from, name, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -115,16 +115,18 @@ func Read(from io.Reader, name string, limit int64) ([]byte, error) {
 	return data, In(name, err)
 }
 
-func readRaw(path string, limit int64) ([]byte, error) {
+// ReadFileRaw is [ReadFile] without the decoding.
+func ReadFileRaw(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	return readAll(f, path, limit)
+	return ReadRaw(f, path, limit)
 }
 
-func readAll(from io.Reader, name string, limit int64) ([]byte, error) {
+// ReadRaw is [Read] without the decoding.
+func ReadRaw(from io.Reader, name string, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(from, limit+1))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)

@@ -7,7 +7,9 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
+	"crypto/hpke"
 	"crypto/sha256"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 )
@@ -25,6 +27,8 @@ const (
 type Vault struct {
 	aead  cipher.AEAD // nil: the cluster has no key
 	keyID []byte
+
+	results hpke.PrivateKey
 }
 
 // New returns a vault with a key derived from the members' shared key, of any length. Without one, all
@@ -41,7 +45,11 @@ func New(clusterKey []byte) *Vault {
 	if err != nil {
 		panic("vault: " + err.Error())
 	}
-	return &Vault{aead: aead, keyID: derive(clusterKey, "orrery vault, mark, 1", keyIDSize)}
+	results, err := resultKEM.DeriveKeyPair(derive(clusterKey, "orrery vault, results, 1", 32))
+	if err != nil {
+		panic("vault: " + err.Error()) // X25519 accepts any input
+	}
+	return &Vault{aead: aead, results: results, keyID: derive(clusterKey, "orrery vault, mark, 1", keyIDSize)}
 }
 
 func derive(secret []byte, label string, size int) []byte {
@@ -64,9 +72,11 @@ func (v *Vault) Seal(name, value string) ([]byte, error) {
 // Open decrypts the value of a secret. Errors have code Invalid, give the reason and never contain the
 // value.
 func (v *Vault) Open(name string, sealed []byte) (string, error) {
-	switch {
+	switch param, isParam := strings.CutPrefix(name, orrery.SealedName("")); {
 	case v.aead == nil:
 		return "", orrery.Invalidf("secret %q: this member has no encryption key: configure the cluster's `encrypt`", name)
+	case len(sealed) >= header && sealed[0] == formatResult && isParam:
+		return v.openResult(param, sealed)
 	case len(sealed) < header || sealed[0] != formatVersion:
 		return "", orrery.Invalidf("secret %q: this release does not know its format: upgrade this member or set it again with `orrery secret set %s`", name, name)
 	case !bytes.Equal(sealed[1:header], v.keyID):

@@ -39,41 +39,74 @@ func (a *Agenda) Held(c *gateway.Client, name string, missed orrery.Missed) (*ap
 			return nil, err
 		}
 	}
-	return HeldBy(c.Context(), jobs, p, w.From, w.Until), nil
+	return HeldBy(c.Context(), k, jobs, p, w.From, w.Until), nil
 }
 
-// HeldBy counts the due times from from to end that a pause holds, as if it were the only one and ended then.
-func HeldBy(ctx context.Context, jobs []Job, p orrery.Pause, from, end time.Time) *api.Held {
+// HeldBy counts the due times from from to end that a pause holds, and those that run if it ends then. The other pauses
+// of the catalog have their say: their missed applies where they overlap, and a job that one still holds runs nothing.
+// A pause without a name is that of the whole schedule.
+func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p orrery.Pause, from, end time.Time) *api.Held {
 	type alike struct {
 		schedule *orrery.Schedule
 		policy   orrery.MisfirePolicy
 		first    time.Time
+		pauses   string
 	}
-	window, _ := orrery.ParsePause(orrery.Pause{Name: p.Name, From: from, Until: end, Missed: p.Missed}, orrery.ClusterConfig{}) // it has no schedule
-	all, known := &api.Held{Jobs: []api.HeldJob{}}, map[alike]api.HeldJob{}
+	others := slices.DeleteFunc(slices.Clone(k.Pauses), func(other *orrery.PausePlan) bool {
+		w, left := other.Window(from)
+		return other.Name == p.Name || !left || w.From.After(end)
+	})
+	ending := endingAt(p, from, end)
+	all, known := &api.Held{Jobs: []api.HeldJob{}, SchedulePaused: k.SchedulePaused && p.Name != ""}, map[alike]api.HeldJob{}
 	for _, j := range jobs {
 		if j.head.IsZero() || !p.CoversJob(j.name, j.scope) || ctx.Err() != nil {
 			continue
 		}
-		key := alike{j.schedule, j.policy, j.schedule.Next(slices.MaxFunc([]time.Time{from, j.head}, time.Time.Compare).Add(-1))}
-		if key.first.IsZero() || !key.first.Before(end) {
+		first := j.schedule.Next(slices.MaxFunc([]time.Time{from, j.head}, time.Time.Compare).Add(-1))
+		if first.IsZero() || !first.Before(end) {
 			continue
 		}
+		pauses := slices.Concat(ending, others.OfJob(j.name, j.scope))
+		key := alike{j.schedule, j.policy, first, namesOf(pauses)}
 		h, ok := known[key]
 		if !ok {
-			run, skipped, lost := orrery.Pauses{window}.Owed(j.schedule, j.policy, key.first, end)
+			run, skipped, lost := pauses.Owed(j.schedule, j.policy, first, end)
+			still, _ := pauses.At(end)
 			h = api.HeldJob{
-				Due: len(run) + skipped + lost, Runs: len(run), Lost: lost, First: key.first, Last: j.schedule.Prev(end.Add(-1)),
-				Missed: cmp.Or(api.FromPause(p).Missed, j.policy.Policy.String()),
+				Due: len(run) + skipped + lost, Runs: len(run), Lost: lost, First: first, Last: j.schedule.Prev(end.Add(-1)),
+				Missed: cmp.Or(api.FromPause(p).Missed, j.policy.Policy.String()), PausedBy: still.Pause,
+			}
+			if all.SchedulePaused {
+				h.Runs, h.Lost = 0, 0
 			}
 			known[key] = h
 		}
 		h.Job = j.name
 		all.Jobs, all.Due, all.Runs, all.Lost = append(all.Jobs, h), all.Due+h.Due, all.Runs+h.Runs, all.Lost+h.Lost
+		if all.SchedulePaused || h.PausedBy != "" {
+			all.StillHeld += h.Due - h.Runs
+		}
 	}
 	slices.SortStableFunc(all.Jobs, func(x, y api.HeldJob) int { return y.Lost - x.Lost })
 	all.Jobs, all.AllJobs = all.Jobs[:min(len(all.Jobs), maxAffected)], len(all.Jobs)
 	return all
+}
+
+// endingAt returns one window of a pause, as the scheduler will see it once it has ended. The pause of the schedule
+// leaves one only if it is resumed with a choice of what to run.
+func endingAt(p orrery.Pause, from, end time.Time) orrery.Pauses {
+	if p.Name == "" && p.Missed == 0 {
+		return nil
+	}
+	window, _ := orrery.ParsePause(orrery.Pause{Name: cmp.Or(p.Name, "schedule"), From: from, Until: end, Missed: p.Missed}, orrery.ClusterConfig{}) // it has no schedule
+	return orrery.Pauses{window}
+}
+
+func namesOf(pauses orrery.Pauses) (names string) {
+	for _, p := range pauses {
+		names += p.Name + " "
+	}
+	return names
 }
 
 // CoversAny reports whether a pause covers one of the jobs.

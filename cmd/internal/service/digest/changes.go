@@ -91,7 +91,7 @@ func (c *changes) event(e *orrerypb.Event) {
 	job, state := jobIn{e.GetJob(), e.GetScope()}, ""
 	switch e.GetKind() {
 	case store.EventJobPut, store.EventJobDeleted, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventDueAgain, store.EventRanEarly, store.EventHistoryCleared, store.EventJobHeld,
-		store.EventBooked, store.EventBookingCancelled:
+		store.EventAcknowledged, store.EventBooked, store.EventBookingCancelled:
 		c.write(job)
 	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised,
 		store.EventSecretSet, store.EventSecretRemoved, store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted,

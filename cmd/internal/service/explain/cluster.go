@@ -12,7 +12,7 @@ import (
 func Of(c *gateway.Client, k gateway.Catalog, members []orrery.Candidate) Cluster {
 	return Cluster{
 		State: state{c}, Now: time.Now(), Members: members,
-		Config: k.Config, Pauses: k.Pauses, Paused: k.SchedulePaused, Capacities: k.Capacities, Scope: k.Scope,
+		Config: k.Config, Pauses: k.Pauses, Paused: k.SchedulePaused, Capacities: k.Capacities, Scope: k.Scope, Confine: k.Confine,
 	}
 }
 

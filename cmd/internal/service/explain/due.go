@@ -197,7 +197,7 @@ func (h history) whyNotDue(at time.Time, i int) (text string, decided rule) {
 	case s.OnBoot():
 		return "The job has no due times: it runs when a member starts.", schedule
 	case s.Manual() && len(job.Triggers) > 0:
-		return fmt.Sprintf("The job has no due times: its triggers start it, such as %s.", job.Triggers[0]), rule{}
+		return fmt.Sprintf("The job has no due times: it is started %s.", api.DescribeTriggers(job)), rule{}
 	case s.Manual() && len(job.Needs) > 0:
 		return "The job has no due times: it runs after " + api.DescribeNeeds(job) + ".", rule{}
 	case s.Manual():

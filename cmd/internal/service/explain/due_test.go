@@ -211,7 +211,7 @@ func TestFindDue(t *testing.T) {
 
 func TestWhyANeedIsUnmet(t *testing.T) {
 	ended := func(outcome orrery.Outcome) []*orrerypb.ExecutionRecord {
-		return []*orrerypb.ExecutionRecord{{Id: 7, Outcome: uint32(outcome), ClosedNs: instantOf(t, "2027-01-31 02:30").UnixNano()}}
+		return []*orrerypb.ExecutionRecord{{Id: 7, JobName: "fetch", Outcome: uint32(outcome), ClosedNs: instantOf(t, "2027-01-31 02:30").UnixNano()}}
 	}
 	for name, c := range map[string]struct {
 		on     orrery.NeedOn
@@ -221,7 +221,8 @@ func TestWhyANeedIsUnmet(t *testing.T) {
 		"never ran": {want: " Its parent fetch has not run."},
 		"running":   {latest: []*orrerypb.ExecutionRecord{{Id: 7}}, want: " Execution 7 of its parent fetch has not ended yet."},
 		"failed": {latest: ended(orrery.OutcomeFailed),
-			want: " Execution 7 of its parent fetch ended as failed at 2027-01-31 02:30:00Z, but the job runs only on its success."},
+			want: " Execution 7 of its parent fetch ended as failed at 2027-01-31 02:30:00Z, but the job runs only on its success." +
+				" To continue the chain that stopped at fetch, run orrery execution retry 7."},
 		"not lost": {on: orrery.NeedLost, latest: ended(orrery.OutcomeSucceeded),
 			want: " Execution 7 of its parent fetch ended as succeeded at 2027-01-31 02:30:00Z, but the job runs only on its loss."},
 		"succeeded": {latest: ended(orrery.OutcomeSucceeded)},

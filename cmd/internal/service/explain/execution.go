@@ -85,6 +85,8 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text, decided = whyElsewhere(r, job)
 	case wait.Held():
 		w.Text, decided = c.whyHeld(r, job)
+	case WaitsForMember(r) && c.lacksFile(r, job) != "":
+		w.Text = "It is waiting for a member: " + c.lacksFile(r, job) + "."
 	case WaitsForMember(r):
 		w.Text, w.Members = c.whyUnplaced(where, paused)
 	case wait == gate.ForJobs:
@@ -98,6 +100,9 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text, decided = c.whySlots(r, job)
 		if c.hasNoAlternative(r, where) {
 			w.Place = "No other member matches the job."
+		}
+		if lacks := c.lacksFile(r, job); lacks != "" && orrery.State(r.GetSlots()[0].GetState()) == orrery.StateBackoff {
+			w.Text += " Its next attempt has to wait: " + lacks + "."
 		}
 	}
 	w.Rule, w.RuleIsDefault = decided.text, decided.isDefault

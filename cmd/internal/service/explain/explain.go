@@ -1,7 +1,7 @@
 // Package explain answers why an execution is waiting, was skipped, ran late or failed, and what happened to a due
 // time that has no execution. It produces the sentences of orrery why and of notifications.
 //
-// execution.go explains executions, and due.go due times without one. This file explains parents that did not start
+// execution.go explains executions, and due.go due times without one. parents.go explains parents that did not start
 // a job, and wait.go why runs wait, for status and lists too. The other files add sentences on their subjects.
 // The clause for each reason comes from [api.DescribeReason]. A [Cluster] reads the state only through [State].
 package explain
@@ -52,6 +52,9 @@ type Cluster struct {
 
 	// Scope returns the definition of a scope, or nil. It may be nil itself.
 	Scope func(name string) *orrery.Scope
+
+	// Confine returns where and as whom a job may run, or nil. It may be nil itself.
+	Confine func(*orrery.Job) *orrery.Confinement
 }
 
 // Execution explains an execution.
@@ -96,39 +99,9 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 		why.Text += fmt.Sprintf(" Bookings that wait: %d, the first for %s.", state.GetBookings(), formatNanos(state.GetBookedNs()))
 		why.Text += c.aboutHeldBookings(view)
 	}
-	child, unmet := wire.ToJob(view.GetRecord().GetJob()), ""
-	for _, need := range child.Needs {
-		latest, err := c.State.Executions(&orrerypb.ListExecutionsRequest{Job: need.Job, Real: true}, 1)
-		if orrery.CodeOf(err) == orrery.NotFound { // it is of another scope
-			continue
-		} else if err != nil {
-			return api.Why{}, err
-		}
-		sentence := whyUnmet(need, latest)
-		if sentence == "" && child.Join == orrery.JoinAny {
-			return why, nil
-		}
-		unmet += sentence
-	}
-	why.Text += unmet
-	return why, nil
-}
-
-// whyUnmet returns a sentence, with a leading space, on why a parent's latest execution, if there is one, does not
-// start its child. It returns "" if the need is met.
-func whyUnmet(need orrery.Need, latest []*orrerypb.ExecutionRecord) string {
-	if len(latest) == 0 {
-		return fmt.Sprintf(" Its parent %s has not run.", need.Job)
-	}
-	x := latest[0]
-	switch outcome := orrery.Outcome(x.GetOutcome()); {
-	case x.GetClosedNs() == 0:
-		return fmt.Sprintf(" Execution %d of its parent %s has not ended yet.", x.GetId(), need.Job)
-	case !need.On.Matches(outcome):
-		return fmt.Sprintf(" Execution %d of its parent %s ended as %v at %s, but the job runs only on its %v.",
-			x.GetId(), need.Job, outcome, formatNanos(x.GetClosedNs()), strings.Replace(need.On.String(), "lost", "loss", 1))
-	}
-	return ""
+	about, err := c.aboutParents(wire.ToJob(view.GetRecord().GetJob()))
+	why.Text += about
+	return why, err
 }
 
 func (c Cluster) due(job string, view *orrerypb.JobView, at string) (why api.Why, err error) {

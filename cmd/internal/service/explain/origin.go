@@ -11,21 +11,23 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// aboutOrigin returns sentences, with a leading space, on the booking or repair behind an execution, and on its own repair.
+// aboutOrigin returns sentences, with a leading space, on who or what started an execution, and on its own repair.
 func aboutOrigin(r *orrerypb.ExecutionRecord) (text string) {
 	by, member := "", cmp.Or(r.GetPrefers(), strings.Join(r.GetMembers(), ", "))
-	if who := r.GetAuthor().GetWho(); who != "" && who != api.Anonymous {
+	if who := api.FromExecution(r)[0].StartedBy(); who != "" {
 		by = " by " + who
 	}
 	switch {
 	case r.GetRepairs() != 0:
 		text = fmt.Sprintf(" It is a repair of execution %d%s.", r.GetRepairs(), by)
 	case r.GetSource() != "" && member != "":
-		text = fmt.Sprintf(" It was started by %s on %s.", r.GetSource(), member)
+		text = fmt.Sprintf(" It was started%s on %s.", by, member)
 	case r.GetSource() != "":
-		text = fmt.Sprintf(" It was started by %s, with the key %s.", r.GetSource(), r.GetBooking())
+		text = fmt.Sprintf(" It was started%s, with the booking key %s.", by, r.GetBooking())
 	case r.GetBooking() != "":
 		text = fmt.Sprintf(" It was booked%s, with the key %s.", by, r.GetBooking())
+	case by != "":
+		text = fmt.Sprintf(" It was started%s.", by)
 	}
 	if r.GetRepairedBy() != 0 {
 		text += fmt.Sprintf(" Execution %d is its repair.", r.GetRepairedBy())

@@ -12,29 +12,46 @@ import (
 
 // aboutResources says which resources of the cluster a waiting execution lacks, or is in line for, or returns "".
 func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job orrery.Job) string {
-	if c.State == nil || !WaitsForMember(r) || len(job.Uses) == 0 {
+	needs := map[string]int64{}
+	if maps.Copy(needs, job.Uses); r.GetUnderQuota() {
+		needs[orrery.RunsResource(r.GetScope())] = 1
+	}
+	if c.State == nil || !WaitsForMember(r) || len(needs) == 0 {
 		return ""
 	}
-	uses, _ := c.State.ResourceUse(&orrerypb.ResourceUseRequest{Names: slices.Sorted(maps.Keys(job.Uses)), Execution: r.GetId()}) // an older release has none
+	uses, _ := c.State.ResourceUse(&orrerypb.ResourceUseRequest{Names: slices.Sorted(maps.Keys(needs)), Execution: r.GetId()}) // an older release has none
 	var sentences []string
 	for _, use := range uses {
-		need, holders := job.Uses[use.GetName()], []string{}
-		if !use.GetCluster() || use.GetUsed()+need <= use.GetCapacity() && use.GetPosition() <= 1 {
+		need, holders := needs[use.GetName()], []string{}
+		scope, isQuota := orrery.ScopeOfRuns(use.GetName())
+		if !use.GetCluster() || use.GetUsed()+need <= use.GetCapacity() && (isQuota || use.GetPosition() <= 1) { // nothing is kept of a quota
 			continue
 		}
 		for _, h := range use.GetHolders() {
 			holders = append(holders, fmt.Sprintf("%s %d", h.GetJob(), h.GetExecution()))
 		}
-		text := fmt.Sprintf("It is waiting for %d of %s: %d of %d are in use", need, use.GetName(), use.GetUsed(), use.GetCapacity())
+		what, limit := fmt.Sprintf("%d of %s", need, use.GetName()), "capacity"
+		if isQuota {
+			what, limit = "the quota of runs of scope "+scope, "quota"
+		}
+		text := fmt.Sprintf("It is waiting for %s: %d of %d are in use", what, use.GetUsed(), use.GetCapacity())
 		if len(holders) > 0 {
 			text += ", by " + firstOf(holders, int(use.GetHolding()))
 		}
 		if need > use.GetCapacity() {
-			text += "; it cannot start until the capacity is raised"
+			text += "; it cannot start until the " + limit + " is raised"
 		} else if use.GetPosition() > 0 {
 			text += fmt.Sprintf("; it is number %d in line", use.GetPosition())
 		}
 		sentences = append(sentences, text+".")
 	}
 	return strings.Join(sentences, " ")
+}
+
+// limitsRuns reports whether the scope of a job has a quota of runs.
+func (c Cluster) limitsRuns(job orrery.Job) (ok bool) {
+	if c.Scope != nil {
+		_, ok = c.Scope(job.Scope()).Quota(orrery.QuotaRuns)
+	}
+	return ok
 }

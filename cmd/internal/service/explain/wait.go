@@ -18,7 +18,10 @@ import (
 type Wait struct {
 	Kind      gate.Wait // ForResources, ForScope or ForMember
 	Shortfall string    // why none of the members can run the job, regardless of their load; "": one can
-	Resources []string  // of the cluster, for which the job is in line
+	Resources []string  // of the cluster, for which the job is in line; a quota of runs is one
+
+	cluster *Cluster // for Of; set by Waits
+	job     *orrery.Job
 }
 
 // InLine reports whether only resources of the cluster hold the execution back. That is what they are for.
@@ -39,14 +42,63 @@ func (c Cluster) WaitOf(job orrery.Job) Wait {
 		Shortfall: c.shortfall(job),
 		Resources: slices.DeleteFunc(slices.Sorted(maps.Keys(job.Uses)), func(name string) bool { _, shared := c.Capacities[name]; return !shared }),
 	}
+	if c.limitsRuns(job) {
+		w.Resources = append(w.Resources, "the quota of scope "+job.Scope())
+	}
 	unconfined := c
-	switch unconfined.Scope = nil; {
+	switch unconfined.Confine = nil; {
 	case w.InLine():
 		w.Kind = gate.ForResources
 	case w.Shortfall != "" && unconfined.shortfall(job) == "":
 		w.Kind = gate.ForScope
 	}
 	return w
+}
+
+// WaitOfExecution is WaitOf for one of the job's executions, which may depend on where its file is.
+func (c Cluster) WaitOfExecution(r *orrerypb.ExecutionRecord, job orrery.Job) Wait {
+	w := c.WaitOf(job)
+	w.cluster, w.job = &c, &job
+	return w.Of(r)
+}
+
+// lacksFile returns a clause if an execution is for a file, and no member that has seen it can run the job now.
+func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+	if len(r.GetSeenBy()) == 0 || len(c.Members) == 0 {
+		return ""
+	}
+	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m orrery.Candidate) bool { return !slices.Contains(r.GetSeenBy(), m.Member) })
+	if len(c.Members) > 0 && c.shortfall(job) == "" {
+		return ""
+	}
+	return "its file is only on " + strings.Join(r.GetSeenBy(), ", ") + ", where the job cannot run now"
+}
+
+// Of returns the wait of one of the job's executions, which may depend on where its file is.
+func (w Wait) Of(r *orrerypb.ExecutionRecord) Wait {
+	if w.Shortfall == "" && w.cluster != nil {
+		if w.Shortfall = w.cluster.lacksFile(r, *w.job); w.Shortfall != "" {
+			w.Kind = gate.ForMember
+		}
+	}
+	return w
+}
+
+// LastingShortfall returns why none of the members could run a job even after their pauses and drains. It returns "" if
+// one could, or none is known.
+func (c Cluster) LastingShortfall(job orrery.Job) string {
+	var members []orrery.Candidate
+	p := c.placement(job)
+	for _, m := range c.Members {
+		if m.Drains = false; p.Against(m) == "" {
+			return ""
+		}
+		members = append(members, m)
+	}
+	if len(members) == 0 {
+		return ""
+	}
+	return p.Shortfall(members)
 }
 
 func (c Cluster) shortfall(job orrery.Job) string {
@@ -70,8 +122,8 @@ func (c Cluster) placement(job orrery.Job) orrery.Placement {
 	p, reported := job.Placement(c.Config), slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Has != nil })
 	p.Uses = maps.Clone(p.Uses)
 	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool { _, shared := c.Capacities[name]; return shared || !reported })
-	if c.Scope != nil {
-		p.Confinement = c.Scope(job.Scope()).Confine(&job)
+	if c.Confine != nil {
+		p.Confinement = c.Confine(&job)
 	}
 	return p
 }
@@ -95,7 +147,10 @@ func Waits(c *gateway.Client, jobs []string) map[string]Wait {
 		}
 		read[name] = true
 		if view, err := c.PeekJob(name); err == nil {
-			all[name] = cluster.WaitOf(gateway.DefinitionOf(view))
+			job := gateway.DefinitionOf(view)
+			w := cluster.WaitOf(job)
+			w.cluster, w.job = &cluster, &job
+			all[name] = w
 		}
 	}
 	return all
@@ -108,22 +163,23 @@ func WaitsForMember(r *orrerypb.ExecutionRecord) bool {
 
 // AddWaits adds reasons to those executions in a list that wait for a member. records are the source of the list.
 func AddWaits(c *gateway.Client, records []*orrerypb.ExecutionRecord, list []api.Execution) {
-	ready := map[int64]bool{}
+	ready := map[int64]*orrerypb.ExecutionRecord{}
 	for _, r := range records {
 		if WaitsForMember(r) {
-			ready[int64(r.GetId())] = true
+			ready[int64(r.GetId())] = r
 		}
 	}
 	var jobs []string
 	for _, x := range list {
-		if ready[x.Group] {
+		if ready[x.Group] != nil {
 			jobs = append(jobs, x.JobName)
 		}
 	}
 	waits := Waits(c, jobs)
 	for i := range list {
 		x := &list[i]
-		if w, known := waits[x.JobName]; known && ready[x.Group] {
+		if w, known := waits[x.JobName]; known && ready[x.Group] != nil {
+			w = w.Of(ready[x.Group])
 			x.Wait, x.WaitsFor = string(w.Kind), w.String()
 			x.Reason = cmp.Or(x.Reason, "waits") + ": " + x.WaitsFor
 		}

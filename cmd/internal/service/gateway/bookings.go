@@ -1,16 +1,46 @@
 package gateway
 
 import (
+	"cmp"
+
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Bookings returns a page of a job's bookings, and their number. cut reports that another page follows.
 func (c *Client) Bookings(r *orrerypb.ListBookingsRequest) (page []*orrerypb.Booking, total int, cut bool, err error) {
+	if r.GetFailed() {
+		if s, err := c.Settings(); err != nil || !store.KnowsRetries(s.version) {
+			return nil, 0, false, cmp.Or[error](err, orrery.Errorf(orrery.Conflict, "failed bookings are listed once all servers run this release"))
+		}
+	}
+	if r.GetSearch() != "" {
+		if err := c.checkSearches(); err != nil {
+			return nil, 0, false, err
+		}
+	}
 	response, err := c.readUpgraded(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: r}})
 	c.reflects(response.GetIndex())
 	return response.GetBookings(), int(response.GetTotal()), response.GetCut(), err
 }
+
+// LatestBooking returns a booking from the leader, with its body.
+func (c *Client) LatestBooking(job, key string) (*orrerypb.Booking, error) {
+	response, err := c.readFromLeader(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: &orrerypb.ListBookingsRequest{Job: job, Key: key, Body: true}}})
+	if err != nil {
+		return nil, err
+	}
+	return response.GetBookings()[0], nil
+}
+
+// KeepBody is [vault.Vault.KeepBody].
+func (c *Client) KeepBody(body []byte, params orrery.Params, found int) *orrerypb.Body {
+	return c.gateway.vault.KeepBody(body, params, found)
+}
+
+// OpenBody is [vault.Vault.OpenBody].
+func (c *Client) OpenBody(b *orrerypb.Body) ([]byte, error) { return c.gateway.vault.OpenBody(b) }
 
 // Book books a run. The answer has the key of the booking, which for a retry is that of the first try.
 func (c *Client) Book(r *orrerypb.BookRequest) (Written, error) {

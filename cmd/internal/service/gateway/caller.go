@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"strings"
 
@@ -18,8 +19,12 @@ type Caller struct {
 	Name   string
 	Way    string   // one of the Way constants of package store
 	ID     uint64   // of a token or login of the state; 0: it has none
+	Person string   // the provider's iss and sub; "": it is no person, or only a name is known
 	Groups []string // of a person behind a proxy
+	Proxy  uint64   // the id of that proxy's token, if it is one of the state
 	Rights orrery.Rights
+
+	Pipelines []string // the references of those whose ID token it has exchanged
 
 	Within    string // the only scope that it asks about; "": all
 	Forwarded bool   // by another member, which has authenticated the caller
@@ -29,7 +34,9 @@ type Caller struct {
 func Everywhere(role orrery.Role) orrery.Rights { return orrery.Rights{orrery.AllScopes: role} }
 
 // FromState reports whether the caller's rights are those that the state gives it.
-func (who Caller) FromState() bool { return who.ID != 0 || who.Way == store.WayProxy }
+func (who Caller) FromState() bool {
+	return who.ID != 0 || who.Way == store.WayProxy || who.Way == store.WayPipeline
+}
 
 // IsAdmin reports whether the caller has the role admin in the whole cluster.
 func (who Caller) IsAdmin() bool { return who.Rights.May(orrery.RoleAdmin, orrery.AllScopes) }
@@ -51,15 +58,17 @@ func (who Caller) keySpace() string {
 	switch {
 	case who.ID != 0:
 		return fmt.Sprint("token:", who.ID)
+	case who.Way == store.WayPipeline:
+		return fmt.Sprintf("pipeline:%x", sha256.Sum256(fmt.Append(nil, who.Name, who.Pipelines)))
 	case who.Way == store.WayProxy:
-		return fmt.Sprintf("person:%q", who.Name)
+		return fmt.Sprintf("person:%q", cmp.Or(who.Person, who.Name))
 	}
 	return who.Name
 }
 
 // author returns the caller as the state knows it.
 func (who Caller) author() *orrerypb.Author {
-	author := &orrerypb.Author{Who: who.Name, Way: who.Way, Token: who.ID, Groups: who.Groups, Admin: who.IsAdmin()}
+	author := &orrerypb.Author{Who: who.Name, Way: who.Way, Token: who.ID, Person: who.Person, Groups: who.Groups, Proxy: who.Proxy, Pipelines: who.Pipelines, Admin: who.IsAdmin()}
 	if !who.FromState() {
 		author.Role = uint32(who.Rights[orrery.AllScopes])
 	}

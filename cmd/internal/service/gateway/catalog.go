@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -19,6 +20,7 @@ type Catalog struct {
 
 	WholeConfig orrery.ClusterConfig // with the calendars of all scopes
 	Pauses      orrery.Pauses        // by name, including those that have ended
+	Scopes      orrery.Scopes        // all, even those that the reader may not see: they decide where jobs run
 	Capacities  map[string]int64     // of the resources
 	Unreadable  map[string]string    // why a pause has no effect, by its name
 
@@ -66,7 +68,7 @@ func (c *Client) addDefinitions(k Catalog) (Catalog, error) {
 		}
 	}
 	parsed := store.NewCatalog(&orrerypb.Catalog{Records: slices.Collect(maps.Values(k.records)), Config: k.stored})
-	k.Config.Calendars, k.Pauses, k.Unreadable = parsed.Calendars(), parsed.Pauses(), parsed.Unreadable()
+	k.Config.Calendars, k.Pauses, k.Unreadable, k.Scopes = parsed.Calendars(), parsed.Pauses(), parsed.Unreadable(), parsed.Scopes()
 	if last != nil && last.Config.Calendars.Equal(k.Config.Calendars) {
 		k.Config.Calendars = last.Config.Calendars // keeps the cached schedules valid
 	}
@@ -80,7 +82,7 @@ func (k Catalog) shownTo(r reader) Catalog {
 	if k.rights, k.WholeConfig = r.rights, k.Config; r.rights.May(orrery.RoleRead, orrery.AllScopes) {
 		return k
 	}
-	k.records, k.Unreadable = maps.Clone(k.records), maps.Clone(k.Unreadable)
+	k.records, k.Unreadable, k.Capacities = maps.Clone(k.records), maps.Clone(k.Unreadable), maps.Clone(k.Capacities)
 	var calendars []string
 	for key, record := range k.records {
 		if store.Shows(r.rights, record.GetNamed()) {
@@ -91,6 +93,8 @@ func (k Catalog) shownTo(r reader) Catalog {
 			calendars = append(calendars, key.name)
 		case api.KindPause:
 			delete(k.Unreadable, key.name)
+		case api.KindResource:
+			delete(k.Capacities, key.name)
 		}
 	}
 	if calendars != nil {
@@ -149,13 +153,21 @@ func (k Catalog) ShownPauses() orrery.Pauses {
 }
 
 // PausedBy returns the pause that holds a job now or at its next due time, or "".
-func (k Catalog) PausedBy(j api.Job, now time.Time) string {
+func (k Catalog) PausedBy(j api.Job, now time.Time) string { return k.WithPause(j, now).PausedBy }
+
+// WithPause returns a job with the pause that holds it now or at its next due time, if there is one.
+func (k Catalog) WithPause(j api.Job, now time.Time) api.Job {
 	pauses := k.Pauses.OfJob(j.Name, j.InScope())
 	w, paused := pauses.At(now)
 	if !paused && j.Next.After(now) {
 		w, _ = pauses.At(j.Next)
+		j.PausedFrom.Time = w.From.UTC()
 	}
-	return w.Pause
+	j.PausedBy, j.PausedUntil.Time = w.Pause, w.Until.UTC()
+	if p := k.Pause(w.Pause); p != nil {
+		j.PauseCause = k.causeOf(p.Pause)
+	}
+	return j
 }
 
 // Scope returns the definition that confines the jobs of a scope, or nil.
@@ -175,6 +187,26 @@ func (k Catalog) ScopeNames() (names []string) {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// Confine returns where and as whom a job may run, or nil if nothing restricts that.
+func (k Catalog) Confine(job *orrery.Job) *orrery.Confinement {
+	if scope := k.Scope(job.Scope()); scope != nil { // it may be one that is not stored yet
+		return scope.Confine(job)
+	}
+	return k.Scopes.Confine(job)
+}
+
+// Intrusion returns a clause if a job outside the defined scopes would run as the user of one on some of the members, or
+// else "". That happens only in clusters that an earlier release created.
+func (k Catalog) Intrusion(job *orrery.Job, members []orrery.Candidate) string {
+	for _, m := range members {
+		if owner := k.Scopes.Intrusion(job, m); owner != nil && k.Scope(job.Scope()) == nil {
+			return fmt.Sprintf("has no defined scope, so on %s it runs as %s, and shares its files and secrets with the jobs of scope %s: "+
+				"give it a scope, or a user that no scope has", m.Member, owner.User, owner.Scope)
+		}
+	}
+	return ""
 }
 
 // CheckJob is what the state checks of a job in its scope, except for its secrets.

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -31,24 +30,38 @@ func (k Catalog) view(v *orrerypb.NamedView) api.NamedView {
 		Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(),
 	}
 	if view.Kind == api.KindScope {
-		view.Text = api.DescribeScope(wire.ToScope(named))
+		scope := wire.ToScope(named)
+		view.Text, view.Warnings = api.DescribeScope(scope), scope.PipelineWarnings()
+		if scope.RunsAsRoot() {
+			view.Warnings = append(view.Warnings, "run_as: no member runs jobs as root, which could take over the cluster: name another user, and give it what it needs with sudo")
+		}
 		return view
 	}
 	if view.Kind == api.KindPause {
 		if plan, err := orrery.ParsePause(wire.ToPause(named), k.Config); err == nil { // a former version may name a deleted calendar
-			view.Text, view.Warnings = plan.DescribeCovered()+", "+plan.Describe(), plan.Warnings(k.Config, now)
-			for _, w := range k.Windows(orrery.Pauses{plan}, now, time.Time{}, 1) {
-				view.Window = &w
+			view.Text, view.Warnings = k.describePause(plan), plan.Warnings(k.Config, now)
+			if w, left := plan.Window(now); left {
+				view.Window = new(k.window(plan, w))
+			} else if plan.Schedule == "" {
+				view.Ended = new(k.window(plan, w))
 			}
 		}
 		return view
 	}
-	view.Text, view.Warnings = "capacity "+string(view.Definition.Capacity), view.Definition.Warnings(k.Config, now)
+	view.Text, view.Warnings = "capacity "+string(view.Definition.Capacity)+ofScope(view.Definition), view.Definition.Warnings(k.Config, now)
 	if view.Kind == api.KindCalendar {
 		view.Text = orrery.NewCalendars(wire.ToCalendar(named)).Describe(view.Name, k.Today())
 	}
 	view.Users, view.AllUsers = usersOf(v), int(v.GetUses())+len(v.GetPauses())
 	return view
+}
+
+// ofScope returns the end of a resource's description.
+func ofScope(resource api.Named) string {
+	if resource.Scope == "" {
+		return ""
+	}
+	return ", for scope " + resource.Scope
 }
 
 // Redact hides the addresses and keys of a scope's receivers from all but its admins. References to secrets stay.
@@ -67,28 +80,4 @@ func (k Catalog) Redact(named *orrerypb.Named) *orrerypb.Named {
 		named.Team.Notify[i] = strings.Join(fields, " ")
 	}
 	return named
-}
-
-// Windows returns the windows of pauses that overlap [from, to), at most limit for each pause. A zero to is no end. Pauses
-// that name jobs come last.
-func (k Catalog) Windows(pauses orrery.Pauses, from, to time.Time, limit int) (all []api.Window) {
-	namesJobs := func(x, y *orrery.PausePlan) int { return min(len(x.Jobs), 1) - min(len(y.Jobs), 1) }
-	for _, p := range slices.SortedStableFunc(slices.Values(pauses), namesJobs) {
-		whom := p.DescribeCovered()
-		if len(p.Jobs) > 0 && !k.rights.May(orrery.RoleRead, p.Scope) {
-			whom = "jobs of several scopes"
-		}
-		w, ok := p.Window(from)
-		for n := 0; n < limit && ok && (to.IsZero() || w.From.Before(to)); n++ {
-			all = append(all, api.Window{
-				Pause: p.Name, From: w.From.UTC(), Until: w.Until.UTC(), Active: w.Contains(time.Now()),
-				Whom: whom, By: k.records[namedKey{api.KindPause, p.Name}].GetAuthor().GetWho(),
-			})
-			if w.Until.IsZero() {
-				break
-			}
-			w, ok = p.Window(w.Until)
-		}
-	}
-	return all
 }

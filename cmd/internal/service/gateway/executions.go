@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -27,6 +28,15 @@ func (c *Client) Execution(id orrery.ExecutionID) (*orrerypb.ExecutionRecord, er
 // PeekExecution is Execution without a report to the listener, for one that is only consulted.
 func (c *Client) PeekExecution(id uint64) (*orrerypb.ExecutionRecord, error) {
 	response, err := c.read(executionRequest(id))
+	if err != nil {
+		return nil, err
+	}
+	return response.GetExecutions()[0], nil
+}
+
+// LatestExecution is PeekExecution from the leader.
+func (c *Client) LatestExecution(id uint64) (*orrerypb.ExecutionRecord, error) {
+	response, err := c.readFromLeader(executionRequest(id))
 	if err != nil {
 		return nil, err
 	}
@@ -67,10 +77,10 @@ const ScanPerRequest = 5_000
 // first. It lowers r.Limit if they do not fit in a message. more is r.Before for the next search; 0: there is none.
 func (c *Client) SearchExecutions(r *orrerypb.ListExecutionsRequest) (found []*orrerypb.ExecutionRecord, more uint64, err error) {
 	for r.Looks = ScanPerRequest; ; r.Limit /= 2 {
-		response, err := c.read(executionsRequest(r))
-		if err == nil {
-			err = checkFiltersApplied(r, response)
-		}
+		response, err := c.untilUpgraded(func() (*orrerypb.Response, error) {
+			response, err := c.read(executionsRequest(r))
+			return response, cmp.Or(err, checkFiltersApplied(r, response))
+		})
 		switch {
 		case err == nil:
 			c.reflects(response.GetIndex())
@@ -139,7 +149,7 @@ func (c *Client) Release(execution uint64) error {
 // Repair runs again what did not succeed in an execution, or marks it as done. The answer has the first new execution.
 func (c *Client) Repair(r *orrerypb.Repair) (Written, error) {
 	return c.write(change{
-		action: store.ActionRetryExecution, target: api.FormatID(r.GetExecution()), fits: hasExecution,
+		action: store.ActionRetryExecution, target: cmp.Or(r.GetJob(), api.FormatID(r.GetExecution())), fits: hasExecution,
 		body: &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: r}},
 	})
 }

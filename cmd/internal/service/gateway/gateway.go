@@ -94,15 +94,15 @@ type Listener interface {
 
 	// Writing is called before each write, and Wrote after it.
 	Writing(action, target string)
-	Wrote(action, target string, err error)
+	Wrote(action, target, scope string, err error) // scope is "" if there is none, or it is unknown
 }
 
 type deaf struct{}
 
-func (deaf) Reflects(uint64)            {}
-func (deaf) Warn(_, _ string)           {}
-func (deaf) Writing(_, _ string)        {}
-func (deaf) Wrote(_, _ string, _ error) {}
+func (deaf) Reflects(uint64)               {}
+func (deaf) Warn(_, _ string)              {}
+func (deaf) Writing(_, _ string)           {}
+func (deaf) Wrote(_, _, _ string, _ error) {}
 
 // Client makes the reads and writes of one request. It never changes, and is safe for concurrent use: methods such as
 // [Client.Part] return a variant.

@@ -10,6 +10,9 @@ import (
 
 // PutJob creates or replaces a job.
 func (c *Client) PutJob(r *orrerypb.PutJobRequest) (Written, error) {
+	if err := c.checkKeysOf(r); err != nil {
+		return Written{}, err
+	}
 	return c.write(change{action: store.ActionUpdateJob, target: r.GetJob().GetName(), body: &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: r}}})
 }
 
@@ -45,6 +48,11 @@ const (
 // WriteJobs makes all changes atomically; the state must support that: see [Settings.StoresLists]. It returns the memo
 // of the first request with this idempotency key.
 func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err error) {
+	for _, put := range all.Puts {
+		if err := c.checkKeysOf(put); err != nil {
+			return nil, NothingChanged{orrery.Errorf(orrery.Invalid, "%v", err)}
+		}
+	}
 	request := &orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: all}}
 	if err := c.sign(request); err != nil {
 		return nil, err
@@ -52,22 +60,30 @@ func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err err
 	if len(all.Puts)+len(all.Deletes) == 0 && request.RequestId == "" {
 		return all.Memo, nil
 	}
-	each := func(log func(action, job string)) {
+	each := func(log func(action, job, scope string)) {
 		for _, put := range all.Puts {
-			log(LoggedAction(store.ActionUpdateJob), put.GetJob().GetName())
+			log(LoggedAction(store.ActionUpdateJob), put.GetJob().GetName(), put.GetJob().GetMetadata()[orrery.ScopeKey])
 		}
 		for _, deleted := range all.Deletes {
-			log(LoggedAction(store.ActionDeleteJob), deleted.GetName())
+			log(LoggedAction(store.ActionDeleteJob), deleted.GetName(), "")
 		}
 	}
-	each(c.request.Listener.Writing)
+	each(func(action, job, _ string) { c.request.Listener.Writing(action, job) })
 	response, err := c.commit(request)
-	each(func(action, job string) { c.request.Listener.Wrote(action, job, err) })
+	each(func(action, job, scope string) { c.request.Listener.Wrote(action, job, scope, err) })
 	c.reflects(response.GetAnswer().GetIndex())
 	if code := orrery.CodeOf(err); err != nil && code != orrery.Unknown {
 		err = NothingChanged{orrery.Errorf(code, "%v", err)}
 	}
 	return response.GetAnswer().GetMemo(), err
+}
+
+// Try returns what the state would object to if the caller made some writes. A caller who may write nowhere asks for
+// somebody who may. Servers of an older release object to nothing.
+func (c *Client) Try(r *orrerypb.TrialRequest) ([]*orrerypb.Objection, error) {
+	r.ForWriter = !c.Caller().MayWrite()
+	response, err := c.readIfKnown(&orrerypb.Request{Author: c.Author(), Body: &orrerypb.Request_Trial{Trial: r}})
+	return response.GetObjections(), err
 }
 
 // NothingChanged is the error of a [Client.WriteJobs] that has certainly not happened.

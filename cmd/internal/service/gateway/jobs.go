@@ -106,6 +106,11 @@ func CompactJobs[T any](c *Client, convert func(*orrerypb.JobView) T, uid func(T
 }
 
 func collectJobs[T any](c *Client, r *orrerypb.ListJobsRequest, p Range, uid func(T) uint64, convert func([]*orrerypb.JobView) []T) ([]T, int, error) {
+	if r.Description != "" {
+		if err := c.checkSearches(); err != nil {
+			return nil, 0, err
+		}
+	}
 	return collect(p, r.Sort == "" || r.Sort == "name", uid, func(start, limit uint64) ([]T, uint64, error) {
 		response, err := c.readUpgraded(pageOfJobs(r, start, limit))
 		c.reflects(response.GetIndex())

@@ -36,6 +36,7 @@ type Self struct {
 	Server  bool
 	Serf    map[string]string // serf's statistics
 	Tags    map[string]string
+	RunAs   string // as configured
 }
 
 // Standing is a member's view of its cluster.
@@ -73,6 +74,22 @@ type Standing struct {
 
 	// Reports has, on the leader, what each member last reported about its resources and triggers.
 	Reports map[string]actors.MemberReported
+
+	// Unwatched has, on the leader, the jobs whose triggers it could give to no member.
+	Unwatched []string
+
+	// Undelivered returns, on the leader, the notifications that keep failing. It is nil on other members.
+	Undelivered func() []Undelivered
+}
+
+// Undelivered is the latest notification of a job that a receiver did not take.
+type Undelivered struct {
+	Job   string
+	Own   bool      // the receiver is the job's own webhook, not one of its scope or of the members
+	Made  time.Time // when the notification was made
+	Since time.Time // of the first failure in a row
+	At    time.Time // of the latest
+	Err   string    // names the receiver's host, and nothing else of its address
 }
 
 // OutOfMajorityPhrase marks the health reason of a server that does not count towards the quorum. Other members look for

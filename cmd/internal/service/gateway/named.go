@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Named describes all definitions of a kind, or the one with a name. With former, its former versions follow, latest first.
@@ -24,12 +25,17 @@ func (c *Client) Named(kind, name string, former bool) ([]api.NamedView, error) 
 	if err == nil && kind == api.KindResource {
 		usages, err = c.Usages(slices.DeleteFunc(k.Resources(), func(resource string) bool { return name != "" && resource != name }))
 	}
+	var quotas map[string][]api.QuotaUse
+	if err == nil && kind == api.KindScope && len(views) > 0 {
+		quotas, _, err = c.Fills()
+	}
 	c.ReportIndex()
 	all := []api.NamedView{}
 	for _, v := range views {
 		view := k.view(v)
+		view.Quotas = quotas[view.Name]
 		if u := usages[view.Name]; u != nil {
-			view.Usage, view.Text = u, fmt.Sprintf("%d of %d used, %d waiting", u.Used, u.Capacity, u.AllWaiting)
+			view.Usage, view.Text = u, fmt.Sprintf("%d of %d used, %d waiting", u.Used, u.Capacity, u.AllWaiting)+ofScope(view.Definition)
 		}
 		all = append(all, view)
 		for _, record := range v.GetFormer() {
@@ -88,17 +94,19 @@ func (c *Client) ResourceUse(r *orrerypb.ResourceUseRequest) ([]*orrerypb.Resour
 	return response.GetResources(), err
 }
 
-// Usages is ResourceUse by name, as the API shows it.
+// Usages is ResourceUse by name, as the API shows it, for any number of resources.
 func (c *Client) Usages(names []string) (map[string]*api.Usage, error) {
-	if len(names) == 0 {
-		return nil, nil
-	}
-	uses, err := c.ResourceUse(&orrerypb.ResourceUseRequest{Names: names})
 	all := map[string]*api.Usage{}
-	for _, r := range uses {
-		all[r.GetName()] = &api.Usage{Capacity: r.GetCapacity(), Used: r.GetUsed(), Holders: claims(r.GetHolders()), Waiting: claims(r.GetWaiters()), AllWaiting: int(r.GetWaiting())}
+	for some := range slices.Chunk(names, store.MaxResourcesAsked) {
+		uses, err := c.ResourceUse(&orrerypb.ResourceUseRequest{Names: some})
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range uses {
+			all[r.GetName()] = &api.Usage{Capacity: r.GetCapacity(), Used: r.GetUsed(), Holders: claims(r.GetHolders()), Waiting: claims(r.GetWaiters()), AllWaiting: int(r.GetWaiting())}
+		}
 	}
-	return all, err
+	return all, nil
 }
 
 func claims(of []*orrerypb.ResourceUser) []api.Claim {

@@ -5,6 +5,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -38,6 +40,9 @@ func (c *Client) LatestSealedSecrets(names []string) ([]*orrerypb.SecretView, er
 // PutSecret creates or replaces a secret. One that is or becomes reserved for admins needs an admin of the whole cluster.
 func (c *Client) PutSecret(name string, v api.SecretValue) error {
 	if err := c.mayChangeSecret(name, v.Admin); err != nil {
+		return err
+	}
+	if err := c.checkKey(name, v.Value); err != nil {
 		return err
 	}
 	sealed, err := c.gateway.vault.Seal(name, v.Value)
@@ -84,6 +89,24 @@ func (c *Client) Seal(params orrery.Params, values map[string]string) (*orrerypb
 	if err := params.Check(orrery.Given{Values: values}); err != nil {
 		return nil, err
 	}
-	given, err := params.Seal(values, c.gateway.vault.Seal)
+	given, err := c.SealUnchecked(params, values)
 	return wire.FromGiven(given), err
+}
+
+// SealUnchecked is Seal for values that the caller has checked.
+func (c *Client) SealUnchecked(params orrery.Params, values map[string]string) (orrery.Given, error) {
+	return params.Seal(values, c.gateway.vault.Seal)
+}
+
+// SealResults hides the results at the secret paths, and returns their values sealed. A cluster without a key, or whose
+// state is not upgraded yet, keeps them as they are.
+func (c *Client) SealResults(results map[string]string, secret []string) (shown map[string]string, sealed map[string][]byte, err error) {
+	key := c.gateway.vault.ResultsKey()
+	s, err := c.Settings()
+	if err != nil || key == nil || !store.KnowsSealedResults(s.version) {
+		return results, nil, err
+	}
+	shown, hidden := orrery.HideResults(results, secret, task.Masks(nil).ApplyWith)
+	sealed, err = vault.SealResults(key, hidden)
+	return shown, sealed, err
 }

@@ -1,8 +1,10 @@
 package gateway
 
 import (
+	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -61,14 +63,41 @@ func (c *Client) CreateToken(token *orrerypb.TokenRecord) (api.Token, error) {
 	return api.FromToken(token), nil
 }
 
-// CreateLogin stores the login of a person whom the member has authenticated.
-func (c *Client) CreateLogin(hash []byte, person string, groups []string, until time.Time) error {
-	request := tokenRequest(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: &orrerypb.TokenRecord{
-		Hash: hash, Name: person, Groups: groups, ExpiresNs: wire.Nanos(until),
+// CreateLogin stores the login of a person whom the member has authenticated. Their other logins get its name and groups.
+func (c *Client) CreateLogin(hash []byte, who Caller, until time.Time) error {
+	return c.commitFor(who, &orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: &orrerypb.TokenRecord{
+		Hash: hash, Name: who.Name, Groups: who.Groups, ExpiresNs: wire.Nanos(until),
 	}}})
-	request.Author = &orrerypb.Author{Who: person, From: c.request.From, Member: c.gateway.self}
+}
+
+// EndLogins ends the logins of a person whom the member has authenticated, and refused. It does nothing until all servers
+// are upgraded.
+func (c *Client) EndLogins(who Caller) error {
+	if s, err := c.AsMember().Settings(); err != nil || !s.KnowsPeople() {
+		return err
+	}
+	return c.commitFor(who, &orrerypb.WriteToken{Change: &orrerypb.WriteToken_EndLogins{EndLogins: true}})
+}
+
+// commitFor writes with the member's rights, in the name of a person.
+func (c *Client) commitFor(who Caller, w *orrerypb.WriteToken) error {
+	request := tokenRequest(w)
+	request.Author = &orrerypb.Author{Who: who.Name, Person: who.Person, From: c.request.From, Member: c.gateway.self}
 	_, err := c.commit(request)
 	return err
+}
+
+// NamedGroups returns those of the groups to which some scope gives a role.
+func (k Catalog) NamedGroups(groups []string) []string {
+	named := map[string]bool{}
+	for _, record := range k.records {
+		for _, grant := range record.GetNamed().GetTeam().GetRoles() {
+			named[orrery.FoldGroup(grant.GetGroup())] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(groups), func(group string) bool {
+		return !named[orrery.FoldGroup(group)] && !named[orrery.GroupPrefix+orrery.FoldGroup(group)]
+	})
 }
 
 // RevokeToken revokes a token or login.
@@ -83,7 +112,7 @@ func (c *Client) RevokeTokensBy(person string) (api.Revoked, error) {
 
 func (c *Client) revoke(target string, w *orrerypb.WriteToken) (api.Revoked, error) {
 	done, err := c.write(change{action: store.ActionRevokeToken, target: target, body: tokenRequest(w)})
-	revoked := api.Revoked{IDs: []string{}}
+	revoked := api.Revoked{IDs: []string{}, LoginsLeft: int(done.GetLoginsLeft())}
 	for _, id := range done.GetTokens() {
 		revoked.IDs = append(revoked.IDs, api.FormatID(id))
 	}

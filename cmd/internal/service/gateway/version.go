@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"errors"
 	"strings"
 	"time"
 
@@ -36,18 +37,35 @@ const maxAskDelay = 1600 * time.Millisecond
 // readUpgraded sends a read that servers of an older release do not know. It retries until another server answers or
 // the local state has caught up; if all are too old, the error is [ErrOlderRelease].
 func (c *Client) readUpgraded(body *orrerypb.Request) (*orrerypb.Response, error) {
-	for pause := 50 * time.Millisecond; ; pause *= 2 {
+	return c.untilUpgraded(func() (*orrerypb.Response, error) {
 		response, err := c.read(body)
-		switch {
-		case !isUnknownKind(err):
-			return response, err
-		case pause > maxAskDelay:
+		if isUnknownKind(err) {
 			return nil, ErrOlderRelease
+		}
+		return response, err
+	})
+}
+
+// untilUpgraded repeats a read for as long as readUpgraded does, while it fails with [ErrOlderRelease].
+func (c *Client) untilUpgraded(read func() (*orrerypb.Response, error)) (*orrerypb.Response, error) {
+	for pause := 50 * time.Millisecond; ; pause *= 2 {
+		response, err := read()
+		if !errors.Is(err, ErrOlderRelease) || pause > maxAskDelay {
+			return response, err
 		}
 		if err := c.Sleep(pause); err != nil {
 			return nil, err
 		}
 	}
+}
+
+// checkSearches fails with Conflict while a server may run a release that would ignore the text to search for.
+func (c *Client) checkSearches() error {
+	s, err := c.Settings()
+	if err == nil && !store.KnowsSearches(s.version) {
+		return orrery.Errorf(orrery.Conflict, "descriptions and the keys of bookings are searched once all servers run this release")
+	}
+	return err
 }
 
 // readIfKnown is read for a feature that older releases lack altogether. Their response is empty.
@@ -70,7 +88,7 @@ func checkFiltersApplied(req *orrerypb.ListExecutionsRequest, response *orrerypb
 	case response.GetTotal() == 0:
 		return nil
 	case req.Before != 0, len(req.Outcomes) > 0, len(req.Causes) > 0, req.Member != "", len(req.Reasons) > 0:
-		return orrery.Errorf(orrery.Unavailable, "this server runs an older release that does not support these filters: ask an upgraded server")
+		return ErrOlderRelease
 	case response.GetTotal() > uint64(len(found)) && len(found) > 0:
 		response.More = found[len(found)-1].GetId()
 	}
@@ -82,6 +100,9 @@ func (s Settings) StoresLists() bool { return store.KnowsLists(s.version) }
 
 // KnowsHolds reports whether the state has holds, and backfills of single dates.
 func (s Settings) KnowsHolds() bool { return store.KnowsHolds(s.version) }
+
+// KnowsPeople reports whether the state tells an address from a group, and people by more than their names.
+func (s Settings) KnowsPeople() bool { return store.KnowsPeople(s.version) }
 
 // StoresTokens reports whether the state has scopes and tokens.
 func (s Settings) StoresTokens() bool { return store.KnowsScopes(s.version) }
@@ -140,6 +161,14 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 		command.Body = &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: body.PutJob.GetJob()}}
 	case *orrerypb.Request_PutSecret:
 		command.Body = &orrerypb.Command_PutSecret{PutSecret: body.PutSecret}
+	case *orrerypb.Request_WriteNamed:
+		if write := (&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: body.WriteNamed}}); store.KnowsPipelines(store.NeedsVersion(write)) {
+			command = write
+		}
+	case *orrerypb.Request_Repair:
+		if repair := (&orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: body.Repair}}); store.KnowsRetries(store.NeedsVersion(repair)) {
+			command, code = repair, orrery.Conflict
+		}
 	case *orrerypb.Request_Config:
 		command.Body, code = &orrerypb.Command_SetClusterConfig{SetClusterConfig: body.Config}, orrery.Conflict
 	}

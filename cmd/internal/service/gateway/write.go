@@ -76,7 +76,7 @@ func (c *Client) submit(ch change) (w Written, err error) {
 	action := LoggedAction(ch.action)
 	c.request.Listener.Writing(action, ch.target)
 	response, err := c.commit(ch.body)
-	c.request.Listener.Wrote(action, ch.target, err)
+	c.request.Listener.Wrote(action, ch.target, response.GetAnswer().GetScope(), err)
 	if w.Answer = response.GetAnswer(); err == nil {
 		storeMax(&c.request.Freshness.lastWrite, w.GetIndex())
 		c.reportWrites()

@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -87,8 +88,17 @@ func EndSkipUntil(c *gateway.Client, job string) error {
 	if err != nil {
 		return err
 	}
-	p := k.Pause(pauseName("disable", job))
-	if p == nil || !slices.Equal(p.Jobs, []string{job}) || p.Schedule != "" {
+	if !slices.ContainsFunc(k.Pauses, func(p *orrery.PausePlan) bool { return slices.Equal(p.Jobs, []string{job}) }) {
+		return nil
+	}
+	view, err := c.LatestJob(job)
+	if orrery.CodeOf(err) == orrery.NotFound {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	p := earlierPause(c, k, "disable", job, gateway.ScopeOf(view))
+	if p == nil {
 		return nil
 	}
 	if w, left := p.Window(time.Now()); !left || !w.Contains(time.Now()) {
@@ -125,14 +135,14 @@ func skipDueTimes(c *gateway.Client, verb, name string, window func(s *orrery.Sc
 	if s := view.GetState(); s.GetNextNs() == 0 && s.GetBookings() == 0 && len(job.Triggers) == 0 && (verb == "skip" || len(job.Needs) == 0) {
 		return none, orrery.Errorf(orrery.Conflict, "job %q has no due time to skip: it is disabled, or runs only manually or after other jobs", job.Name)
 	}
-	p, earlier := orrery.Pause{Name: pauseName(verb, job.Name), Timezone: schedule.Zone().String(), Jobs: []string{job.Name}, Scope: job.Scope(), Missed: orrery.MissedSkip}, orrery.PauseWindow{}
-	if stored := k.Pause(p.Name); stored != nil {
-		if !slices.Equal(stored.Jobs, p.Jobs) || stored.Schedule != "" {
-			return none, orrery.Errorf(orrery.Conflict, "pause %q exists and has another purpose: rename or delete it first", p.Name)
-		}
+	p, earlier := orrery.Pause{Timezone: schedule.Zone().String(), Jobs: []string{job.Name}, Scope: job.Scope(), Missed: orrery.MissedSkip}, orrery.PauseWindow{}
+	if stored := earlierPause(c, k, verb, job.Name, job.Scope()); stored != nil {
 		if w, ok := stored.Window(time.Now()); ok {
 			earlier = w
 		}
+		p.Name = stored.Name
+	} else if p.Name, err = freeName(c, k, pauseName(verb, job.Name), job.Scope()); err != nil {
+		return none, err
 	}
 	if p.From, p.Until, err = window(schedule, earlier.Until); err != nil {
 		return none, err
@@ -141,7 +151,28 @@ func skipDueTimes(c *gateway.Client, verb, name string, window func(s *orrery.Sc
 	return write(c, &orrerypb.WriteNamed{Named: wire.FromPause(p)})
 }
 
-// pauseName returns the name of a pause of one job. A checksum replaces the end of a name that is too long.
+// earlierPause returns the pause that an earlier call with a verb has written for a job, or nil. One that was left in the
+// job's former scope does not count, nor does one that the caller may not change.
+func earlierPause(c *gateway.Client, k gateway.Catalog, verb, job, scope string) *orrery.PausePlan {
+	for _, p := range k.ShownPauses() {
+		own := !k.Scoped || p.CoversJob(job, scope) && c.Caller().Rights.May(orrery.RoleWrite, p.Scope)
+		if own && slices.Equal(p.Jobs, []string{job}) && p.Schedule == "" && pause.IsNamed(p.Name, pauseName(verb, job)) {
+			return p
+		}
+	}
+	return nil
+}
+
+// freeName returns the name for a new pause in a scope. It avoids those of other scopes, which could otherwise block it.
+func freeName(c *gateway.Client, k gateway.Catalog, usual, scope string) (string, error) {
+	if p := k.Pause(usual); p != nil && (p.Scope == scope || !k.Scoped) {
+		return "", orrery.Errorf(orrery.Conflict, "pause %q exists and has another purpose: rename or delete it first", usual)
+	}
+	all, err := c.AsMember().LatestCatalog()
+	return pause.FreeName(usual, func(name string) bool { return all.Record(api.KindPause, name) != nil }), err
+}
+
+// pauseName returns the usual name of a pause of one job. A checksum replaces the end of a name that is too long.
 func pauseName(verb, job string) string {
 	const maxName = 128
 	name := verb + "-" + job

@@ -21,7 +21,7 @@ import (
 //
 // The state stores the changes under the idempotency key, so a retry does not undo what others have changed since.
 func (p *Planner) Apply(c *gateway.Client, t Text, o ListOptions) (iter.Seq[api.Change], error) {
-	o.Latest = true
+	o.Latest, o.applies = true, true
 	l, err := p.ReadList(c, t, o)
 	if err == nil && l.catalog.WritesPaused && slices.ContainsFunc(l.jobs, func(j *listedJob) bool { return l.decode(j).writes() }) {
 		err = gateway.ErrWritesPaused // before the first change
@@ -47,6 +47,9 @@ func (l *List) apply() (iter.Seq[api.Change], error) {
 	if atomic := jobs.fits() && l.named == nil; !atomic && settings.StoresLists() { // otherwise the state recognizes a retry
 		if first := c.StoredMemo(); first != nil {
 			return retried(l.jobs, first), nil
+		}
+		if err := l.try(); err != nil { // before the first change
+			return nil, err
 		}
 	}
 	written, err := l.writeNamed()

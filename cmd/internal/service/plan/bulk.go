@@ -15,6 +15,7 @@ const maxBulk = 10_000
 // The actions for many jobs are these and [api.ActionDelete].
 const (
 	actionRun     = "run"
+	actionRetry   = "retry"
 	actionEnable  = "enable"
 	actionDisable = "disable"
 )
@@ -22,12 +23,17 @@ const (
 // Filter parses the filter of a bulk request.
 type Filter func(text string) (*orrerypb.ListJobsRequest, error)
 
+// Cures tells what jobs need attention for: all of them for the job "".
+type Cures interface {
+	Attention(c *gateway.Client, job string) ([]api.Attention, error)
+}
+
 // Bulk applies an action to many jobs. Each change is independent of the others.
-func Bulk(c *gateway.Client, request api.Bulk, parse Filter) (done api.BulkDone, err error) {
+func Bulk(c *gateway.Client, request api.Bulk, cures Cures, parse Filter) (done api.BulkDone, err error) {
 	switch action := request.Action; {
-	case !slices.Contains([]string{actionRun, actionEnable, actionDisable, api.ActionDelete}, action):
-		return done, orrery.Invalidf("action %q: expected run, enable, disable or delete", action)
-	case action != actionRun && !c.Caller().MayWrite():
+	case !slices.Contains([]string{actionRun, actionRetry, actionEnable, actionDisable, api.ActionDelete}, action):
+		return done, orrery.Invalidf("action %q: expected run, retry, enable, disable or delete", action)
+	case action != actionRun && action != actionRetry && !c.Caller().MayWrite():
 		return done, orrery.Errorf(orrery.Forbidden, "action %s needs the role write; %s", action, c.Caller().Describe())
 	}
 	names, err := selectJobs(c, request, parse)
@@ -39,7 +45,13 @@ func Bulk(c *gateway.Client, request api.Bulk, parse Filter) (done api.BulkDone,
 	for i, name := range names {
 		positions[name] = i
 	}
-	err = writeEach(c, bulkChanges(c, request.Action, names), decoded, func(outcomes []outcome) {
+	changes := bulkChanges(c, request.Action, names)
+	if request.Action == actionRetry {
+		if err := aimRetries(c, cures, changes); err != nil {
+			return done, err
+		}
+	}
+	err = writeEach(c, changes, decoded, func(outcomes []outcome) {
 		for _, o := range outcomes {
 			if done.Results[positions[o.name]] = o.result(); o.err == nil {
 				done.Done++
@@ -55,7 +67,7 @@ func (o outcome) result() api.BulkResult {
 	if o.err != nil {
 		return api.BulkResult{Job: o.name, Error: o.err.Error(), Code: orrery.CodeOf(o.err)}
 	}
-	toggles := o.action == actionEnable || o.action == actionDisable
+	toggles := o.action == actionEnable || o.action == actionDisable || o.action == api.ActionNone
 	return api.BulkResult{Job: o.name, Done: true, Execution: api.FormatID(o.done.GetExecution()), Unchanged: toggles && !o.done.GetChanged()}
 }
 
@@ -127,4 +139,23 @@ func bulkChanges(c *gateway.Client, action string, names []string) []change {
 		byName[ch.name] = ch
 	}
 	return inOrder(byName)
+}
+
+// aimRetries gives each change the execution that cures its job. Jobs of one chain share it, and it is retried once.
+func aimRetries(c *gateway.Client, cures Cures, changes []change) error {
+	all, err := cures.Attention(c, "")
+	executions, taken := map[string]uint64{}, map[uint64]bool{}
+	for _, a := range slices.Backward(all) { // the most urgent counts
+		if id, _, _ := api.ParseExecutionID(a.Cure.Execution); a.Cure.Action == api.CureRetry {
+			executions[a.Job] = uint64(id)
+		}
+	}
+	for i := range changes {
+		ch := &changes[i]
+		if ch.execution = executions[ch.name]; ch.execution != 0 && taken[ch.execution] {
+			ch.action = api.ActionNone
+		}
+		taken[ch.execution] = true
+	}
+	return err
 }

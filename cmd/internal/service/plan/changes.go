@@ -61,17 +61,21 @@ func (l *List) describe(j *listedJob) api.Change {
 		return shown
 	}
 	read, cfg := j.source.Read(), l.catalog.Config
-	job, warnings, err := validateJob(l.client, &read.Job, cfg)
+	job, warnings, err := l.validate(&read.Job)
 	if err != nil { // the cluster has changed since addJob accepted the job
 		job, _ = read.Job.ToDomain(cfg)
 	}
 	ch := l.compare(read, job)
 	shown := api.Change{Name: ch.name, Action: ch.action, Fields: ch.fields, Changes: ch.values, Version: ch.version}
-	if ch.action == api.ActionUpdate && read.Job.MayNeedCaution() {
-		shown.Cautions = read.Job.Cautions(gateway.DefinitionOf(l.existing[job.Name].view()), job, cfg)
+	var leftBehind []string
+	if ch.action == api.ActionUpdate {
+		stored := gateway.DefinitionOf(l.existing[job.Name].view())
+		if leftBehind = triggerWarnings(stored, ch.job); read.Job.MayNeedCaution() {
+			shown.Cautions = read.Job.Cautions(stored, job, cfg)
+		}
 	}
-	shown.Warnings = slices.Concat(shown.Cautions, textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
-		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job), l.withheld.Warnings(l.client, ch.job))
+	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
+		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job), l.withheld.Warnings(l.client, ch.job), scopeWarnings(l.client, l.catalog, ch.job))
 	l.existing[job.Name].addWaiting(&shown, job)
 	shown.ScheduleText, shown.Next = l.schedule(ch.job)
 	return shown

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 
@@ -20,9 +21,10 @@ type change struct {
 	job     orrery.Job // after the change or, for a deletion, before it
 	version uint64     // of the existing job, which the change requires; 0: any
 
-	tally   *orrerypb.Tally   // counters imported with a new job; nil: none
-	source  definition.Source // position in the list
-	refusal error             // why it is not even tried; nil: it is
+	tally     *orrerypb.Tally   // counters imported with a new job; nil: none
+	execution uint64            // that a retry repairs; 0: there is none
+	source    definition.Source // position in the list
+	refusal   error             // why it is not even tried; nil: it is
 
 	fields   []string // that an update changes
 	values   []api.FieldChange
@@ -46,11 +48,18 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 	}
 	desired := ch.job
 	if !secrets {
-		shown := desired.Redacted()
-		if !reflect.DeepEqual(shown, desired) {
+		hide, redacted := orrery.Job.Redacted, desired.CheckShown() != nil
+		if redacted { // it was read without secrets
+			hide = orrery.Job.ForReaders
+		}
+		shown := hide(desired)
+		if redacted || !reflect.DeepEqual(shown, desired) {
 			ch.warnings = []string{"possible secrets are not compared without the role write: plan with such a token to see whether they change"}
 		}
-		current, desired = current.Redacted(), shown
+		current, desired = hide(current), shown
+	}
+	if !v.GetRecord().GetLegacyKnown() && reflect.DeepEqual(current.Params, withoutOrder(current.Params)) { // an earlier release kept no order, so its unchanged files stay unchanged
+		desired.Params = withoutOrder(desired.Params)
 	}
 	ch.action, ch.fields = api.ActionUpdate, api.Differing(withExplicitDefaults(current, cfg), withExplicitDefaults(desired, cfg))
 	if len(ch.fields) == 0 || current.Legacy && slices.Equal(ch.fields, []string{"legacy"}) { // the unchanged file of a legacy job
@@ -95,6 +104,7 @@ type existingJob struct {
 	waits        int32
 	uid, version uint64
 	createdNs    int64
+	legacyKnown  bool // as in its record
 	job          []byte
 
 	open, waiting, bookings int32 // its executions, those of them that have not started, and its bookings; see countWaiting
@@ -117,6 +127,7 @@ func newExistingJob(v *orrerypb.JobView) *existingJob {
 		e.needs = append(e.needs, need.GetJob())
 	}
 	e.waits, e.open, e.bookings = int32(len(job.GetWaitFor())), int32(state.GetOpen()), int32(state.GetBookings())
+	e.legacyKnown = v.GetRecord().GetLegacyKnown()
 	e.job, _ = proto.Marshal(job) // it was decoded from the same format
 	return e
 }
@@ -128,5 +139,15 @@ func (e *existingJob) view() *orrerypb.JobView {
 	}
 	job := new(orrerypb.Job)
 	_ = proto.Unmarshal(e.job, job) // encoded by newExistingJob
-	return &orrerypb.JobView{State: &orrerypb.JobState{Name: e.name, Version: e.version}, Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs}}
+	return &orrerypb.JobView{State: &orrerypb.JobState{Name: e.name, Version: e.version}, Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs, LegacyKnown: e.legacyKnown}}
+}
+
+// withoutOrder returns a copy of parameters that have no positions.
+func withoutOrder(params orrery.Params) orrery.Params {
+	params = maps.Clone(params)
+	for name, p := range params {
+		p.Position = 0
+		params[name] = p
+	}
+	return params
 }

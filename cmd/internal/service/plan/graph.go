@@ -20,7 +20,7 @@ const maxCycleText = 1 << 10
 // arrange orders the changes: dependencies before their dependents, and deletions last, in the opposite order. It
 // rejects lists with impossible dependencies.
 func arrange(c *gateway.Client, current map[string]*existingJob, wanted map[string]*listedJob) ([]*listedJob, error) {
-	g := graph{existing: current, wanted: wanted, needs: map[string][]string{}}
+	g := graph{existing: current, wanted: wanted, needs: map[string][]string{}, seesAll: c.Sees(orrery.AllScopes)}
 	for name, e := range current {
 		if w := wanted[name]; e.needs != nil && (w == nil || w.deletes) {
 			g.needs[name] = e.needs
@@ -57,6 +57,7 @@ type graph struct {
 	existing map[string]*existingJob
 	wanted   map[string]*listedJob
 	needs    map[string][]string // as in a step; only jobs that have some
+	seesAll  bool                // otherwise existing lacks the jobs of some scopes
 	cyclic   bool
 	invalid  []api.Mistake
 }
@@ -76,6 +77,23 @@ func (g *graph) parentsOf(job string) []string {
 
 func (g *graph) deletes(job string) bool { return g.wanted[job] != nil && g.wanted[job].deletes }
 
+// lacks reports whether a job is neither in the list nor among those that the caller sees.
+func (g *graph) lacks(job string) bool { return g.existing[job] == nil && g.wanted[job] == nil }
+
+// hidden reports whether a job already needs one that the caller does not see. Only the state can judge that need.
+func (g *graph) hidden(job, need string) bool {
+	return g.lacks(need) && g.existing[job] != nil && slices.Contains(g.existing[job].needs, need)
+}
+
+// mayHaveCommonRoot reports whether jobs have a common upstream job, or may have one that the caller does not see.
+func (g *graph) mayHaveCommonRoot(jobs []string) bool {
+	unseen := !g.seesAll && slices.ContainsFunc(jobs, g.lacks)
+	return orrery.HaveCommonRoot(jobs, func(job string) []string {
+		unseen = unseen || !g.seesAll && g.lacks(job)
+		return g.parentsOf(job)
+	}) || unseen
+}
+
 // check checks the needs of one job.
 func (g *graph) check(name string) {
 	if g.deletes(name) {
@@ -83,13 +101,17 @@ func (g *graph) check(name string) {
 	}
 	needs, inList := g.parentsOf(name), g.wanted[name] != nil
 	for i, need := range g.needs[name] {
-		switch missing := inList && (g.deletes(need) || g.existing[need] == nil && g.wanted[need] == nil); {
+		hint := ""
+		if !g.seesAll && g.lacks(need) {
+			hint = "; a job of another scope needs the role read there"
+		}
+		switch missing := inList && (g.deletes(need) || g.lacks(need) && !g.hidden(name, need)); {
 		case !inList && g.deletes(need):
 			g.addError(need, "needs", "cannot be deleted: %q, which is not in the list, needs it", name)
 		case missing && i >= len(needs):
-			g.addError(name, "wait_for", "wait_for %q: no such job", need)
+			g.addError(name, "wait_for", "wait_for %q: no such job%s", need, hint)
 		case missing:
-			g.addError(name, "needs", "specified parent job not found: %q", need)
+			g.addError(name, "needs", "specified parent job not found: %q%s", need, hint)
 		}
 	}
 	if inList && g.cyclic {
@@ -97,7 +119,7 @@ func (g *graph) check(name string) {
 			g.addError(name, "needs", "needs itself: %s", text.Shorten(strings.Join(cycle, " needs "), maxCycleText))
 		}
 	}
-	if len(needs) > 1 && !orrery.HaveCommonRoot(needs, g.parentsOf) {
+	if len(needs) > 1 && !g.mayHaveCommonRoot(needs) {
 		g.addError(name, "needs", "the jobs that it needs have no common upstream job: %s", strings.Join(needs, ", "))
 	}
 }

@@ -55,6 +55,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		return j, err
 	}
 	c.Warn(j.Name, cautions(c, &read.Job, j.Job, k.Config)...)
+	c.Warn(j.Name, scopeWarnings(c, k, j.Job)...)
 	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, c.Candidates()).Warnings(c, j.Job)...)
 	return j, nil
 }
@@ -111,14 +112,15 @@ func (j Job) RunUpdated(c *gateway.Client, put gateway.Written) (gateway.Written
 
 // cautions returns the cautions about replacing the stored job, if there is one, with j.
 func cautions(c *gateway.Client, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig) []string {
-	if !j.MayNeedCaution() {
+	if !j.MayNeedCaution() && job.Triggers == nil {
 		return nil
 	}
 	view, err := c.PeekJob(job.Name)
 	if err != nil {
 		return nil
 	}
-	return j.Cautions(gateway.DefinitionOf(view), job, cfg)
+	stored := gateway.DefinitionOf(view)
+	return append(j.Cautions(stored, job, cfg), triggerWarnings(stored, job)...)
 }
 
 // keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.

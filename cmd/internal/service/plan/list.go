@@ -23,6 +23,8 @@ type ListOptions struct {
 
 	Latest bool // compare with the leader's state, as a write must
 	Next   int  // number of due times to plan for each job
+
+	applies bool // set by Apply
 }
 
 // listedJob is a job of a [List].
@@ -37,6 +39,7 @@ type List struct {
 	withheld withheld.Check
 	next     int    // number of due times to return for each job
 	scope    string // of the list
+	applies  bool   // it is written, not only planned or rehearsed
 
 	named    []NamedChange    // written first
 	jobs     []*listedJob     // in the order of their changes
@@ -65,11 +68,11 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 	if err != nil {
 		return nil, err
 	}
-	l := &List{client: c, catalog: k, now: time.Now(), next: o.Next}
+	l := &List{client: c, catalog: k, now: time.Now(), next: o.Next, applies: o.applies}
 	if l.existing, err = existingJobs(c); err != nil { // at least as new as the catalog
 		return nil, err
 	}
-	declared, err := p.decodeList(l, t)
+	declared, err := p.decodeList(l, t, o.Scope)
 	if err := l.listError(err); err != nil {
 		return nil, err
 	}
@@ -102,8 +105,8 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 }
 
 // decodeList adds the definitions of a text to l. It validates the other definitions before the jobs that may use their
-// calendars.
-func (p *Planner) decodeList(l *List, t Text) (api.Declaration, error) {
+// calendars. scope is that of the list, unless the text has its own.
+func (p *Planner) decodeList(l *List, t Text, scope string) (api.Declaration, error) {
 	done, err := p.admit(l.client, t)
 	if err != nil {
 		return api.Declaration{}, err
@@ -118,7 +121,7 @@ func (p *Planner) decodeList(l *List, t Text) (api.Declaration, error) {
 		return declared, err
 	}
 	var invalid []api.Mistake
-	l.catalog, invalid = p.validateNamed(l.client, l.catalog, l.definitions)
+	l.catalog, invalid = p.validateNamed(l.client, l.catalog, l.definitions, cmp.Or(declared.Scope, scope))
 	l.invalid = append(invalid, l.invalid...)
 	for _, j := range l.deferred {
 		if err := cmp.Or(l.client.Err(), l.addJob(j.source.Read(), int(j.position))); err != nil {
@@ -159,8 +162,10 @@ func (l *List) add(read *definition.Definition) error {
 }
 
 func (l *List) addJob(read *definition.Definition, position int) error {
-	job, _, err := validateJob(l.client, &read.Job, l.catalog.Config)
+	job, _, err := l.validate(&read.Job)
 	switch {
+	case err != nil && l.acceptsRedacted(&read.Job):
+		l.addErrors(read, err)
 	case err != nil:
 		l.addErrors(read, problemsOf(l.client, &read.Job, l.catalog.Config, err)...)
 	case l.wanted.byName[job.Name] != nil:

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -38,7 +39,7 @@ func (p *Planner) ReadNamed(c *gateway.Client, text []byte, kind, name string, f
 	if err != nil {
 		return none, err
 	}
-	after, invalid := p.validateNamed(c, k, []*definition.Definition{read})
+	after, invalid := p.validateNamed(c, k, []*definition.Definition{read}, "")
 	if invalid != nil {
 		if err = refuse(orrery.Invalid, invalid); forWrite {
 			err = c.Unless(err).WriteNamed(&orrerypb.WriteNamed{Named: &orrerypb.Named{Kind: kind, Name: name}})
@@ -49,12 +50,16 @@ func (p *Planner) ReadNamed(c *gateway.Client, text []byte, kind, name string, f
 	if err != nil {
 		return none, err
 	}
-	return changes[0], nil
+	if forWrite {
+		return changes[0], nil
+	}
+	return changes[0], (&List{client: c, named: changes}).try()
 }
 
 // validateNamed validates definitions and assigns their scopes. It returns the catalog with their calendars, capacities
-// and scopes.
-func (p *Planner) validateNamed(c *gateway.Client, k gateway.Catalog, all []*definition.Definition) (after gateway.Catalog, invalid []api.Mistake) {
+// and scopes. list is the scope of their list, if they have one.
+func (p *Planner) validateNamed(c *gateway.Client, k gateway.Catalog, all []*definition.Definition, list string) (after gateway.Catalog, invalid []api.Mistake) {
+	list = definedScope(list, k, all)
 	cfg, capacities, seen := api.WithNamed(k.Config, definitionsOf(all)), map[string]int64{}, map[[2]string]bool{}
 	var scopes []*orrerypb.Named
 	for _, read := range all {
@@ -63,11 +68,14 @@ func (p *Planner) validateNamed(c *gateway.Client, k gateway.Catalog, all []*def
 		if err := cfg.Calendars.Check(pause.Days); err != nil {
 			problems = append(problems, err)
 		}
-		if err := assignNamedScope(c, read.Named, k); err != nil {
+		if err := assignNamedScope(c, read.Named, k, list); err != nil {
 			problems = append(problems, err)
 		}
 		if err := p.opts.CheckReceivers(read.Named.Notify); err != nil {
 			problems = append(problems, orrery.Invalidf("notify %v", err))
+		}
+		if err := assignResourceScope(c, read.Named, k); err != nil {
+			problems = append(problems, err)
 		}
 		if kind == api.KindScope && problems == nil {
 			scopes = append(scopes, read.Named.ToWire(cfg))
@@ -119,6 +127,8 @@ func (p *Planner) compareNamed(c *gateway.Client, k, after gateway.Catalog, all 
 			}
 		}
 		switch {
+		case view.Kind == api.KindScope:
+			ch.Warnings = append(ch.Warnings, explain.Unworkable(c, after.Scope(view.Name), gateway.CandidatesOf(p.opts.Members(c)))...)
 		case ch.Action == api.ActionNone:
 		case view.Kind == api.KindCalendar:
 			ch.Moves, ch.AllMoves = agenda.Moves(c.Context(), jobs, view.Name, after.Config.Calendars)
@@ -130,7 +140,7 @@ func (p *Planner) compareNamed(c *gateway.Client, k, after gateway.Catalog, all 
 				ch.Warnings = append(ch.Warnings, "pause: no enabled job or member matches: "+pause.DescribeCovered())
 			}
 			ch.Warnings = append(ch.Warnings, agenda.LossWarnings(jobs, pause, after.Config)...)
-			ch.Held = agenda.HeldBy(c.Context(), jobs, pause, view.Window.From, cmp.Or(view.Window.Until, time.Now()))
+			ch.Held = agenda.HeldBy(c.Context(), k, jobs, pause, view.Window.From, cmp.Or(view.Window.Until, time.Now()))
 		}
 		changes = append(changes, NamedChange{ch, named})
 	}

@@ -2,8 +2,8 @@
 // stored ones, orders the changes and makes them.
 //
 //	one job      job.go ─────────────────────────────────▶ validate.go, scope.go
-//	a list       list.go, restore.go ──▶ compare.go ──▶ order.go ──▶ write.go
-//	names        bulk.go, move.go ────────────────────▶ order.go ──▶ write.go
+//	a list       list.go, restore.go ──▶ compare.go ──▶ order.go ──▶ trial.go ──▶ write.go
+//	names        bulk.go, move.go ────────────────────▶ order.go ───────────────▶ write.go
 //
 // named.go does the same for calendars, pauses, resources and scopes. An error with mistakes in definitions is a
 // [gateway.Refusal] that lists them.
@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
@@ -27,6 +28,9 @@ type Options struct {
 
 	// MaxYAML is the maximum size of a text in YAML, in bytes.
 	MaxYAML int64
+
+	// Members returns the members as the leader knows them, with their users.
+	Members func(*gateway.Client) []api.Member
 
 	// CheckReceivers checks the lines of a scope's notify.
 	CheckReceivers func(lines []string) error

@@ -1,8 +1,12 @@
 package plan
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -45,18 +49,60 @@ func assignOwnScope(c *gateway.Client, job *orrery.Job, k gateway.Catalog) error
 	return assignScope(job, current, "", c.Caller().Rights)
 }
 
-// assignNamedScope gives a calendar, or a pause of jobs, the scope that it lacks, unless its author may write in the
-// whole cluster: that of the existing one, or else the author's home.
-func assignNamedScope(c *gateway.Client, n *api.Named, k gateway.Catalog) (err error) {
-	if n.Scope != "" || n.Kind() == api.KindResource || len(n.Members) > 0 || c.Caller().Rights.May(orrery.RoleWrite, orrery.AllScopes) {
+// assignNamedScope is assignScope for a calendar, or a pause of jobs. list is "" unless it is a defined scope: those that
+// are only labels share their calendars. The scope "*" stands for none.
+func assignNamedScope(c *gateway.Client, n *api.Named, k gateway.Catalog, list string) (err error) {
+	if n.Kind() == api.KindScope || n.Kind() == api.KindResource || len(n.Members) > 0 {
 		return nil
 	}
-	if current := k.Record(n.Kind(), n.Name()); current != nil {
-		n.Scope = wire.ScopeOf(current.GetNamed())
-	} else {
+	current, everywhere := k.Record(n.Kind(), n.Name()), c.Caller().Rights.May(orrery.RoleWrite, orrery.AllScopes)
+	switch existing := wire.ScopeOf(current.GetNamed()); {
+	case n.Scope == orrery.AllScopes:
+		n.Scope = ""
+	case n.Scope != "", everywhere && !k.Scoped && list == "":
+	case existing != "" && list != "" && existing != list:
+		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition", existing, list)
+	case current != nil && (existing != "" || list == "" || !everywhere):
+		n.Scope = existing
+	case current != nil && n.Kind() == api.KindCalendar: // other scopes may use it
+		c.Warn("", fmt.Sprintf(`calendar %s stays for all scopes: write scope: %s in its definition to move it, or scope: "*" to keep it`, n.Name(), list))
+	case list != "":
+		n.Scope = list
+	default:
 		n.Scope, err = c.Caller().Rights.Home()
 	}
 	return err
+}
+
+// definedScope returns the name of a scope if the catalog or one of some definitions defines it, or else "".
+func definedScope(name string, k gateway.Catalog, all []*definition.Definition) string {
+	defines := func(d *definition.Definition) bool { return d.Named.Kind() == api.KindScope && d.Name() == name }
+	if name != orrery.AllScopes && (k.Scope(name) != nil || slices.ContainsFunc(all, defines)) {
+		return name
+	}
+	return ""
+}
+
+// scopeWarnings reports, for a job outside the defined scopes, a name that resembles one of theirs, and what their users
+// mean for it.
+func scopeWarnings(c *gateway.Client, k gateway.Catalog, job orrery.Job) (all []string) {
+	if !k.Scoped || k.Scope(job.Scope()) != nil {
+		return nil
+	}
+	if near := orrery.Nearest(job.Scope(), k.ScopeNames()); near != "" && job.Scope() != "" {
+		all = append(all, fmt.Sprintf("scope %s is not defined, so it is only a label; did you mean %s?", job.Scope(), near))
+	}
+	members, p := c.Candidates(), orrery.Placement{Tags: job.Tags}
+	if intrusion := k.Intrusion(&job, members); intrusion != "" {
+		return append(all, intrusion)
+	}
+	if job.Elsewhere() || p.Shortfall(members) != "" { // checkInCluster reports that
+		return all
+	}
+	if p.Confinement = k.Confine(&job); p.Shortfall(members) != "" {
+		all = append(all, "waits: "+p.Shortfall(members)+": give the job a scope, or add another user to the member's run-as")
+	}
+	return all
 }
 
 // checkScope rejects contradictory parameters. Pruning a scope has its own parameter because older servers,

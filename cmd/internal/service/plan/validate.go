@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -22,6 +23,31 @@ func validateJob(c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig) (job o
 			return job, nil, err
 		}
 	}
+	return checkInCluster(c, j, job, cfg, warnings)
+}
+
+// acceptsRedacted reports whether a job has redacted values, and may: the list is not applied, and the caller reads the
+// job that way. The hidden values are not filled in, since errors and warnings would quote them.
+func (l *List) acceptsRedacted(j *api.Job) bool {
+	job, _ := j.ToDomain(l.catalog.Config)
+	return !l.applies && job.CheckShown() != nil && !l.client.SeesSecrets(cmp.Or(gateway.ScopeOf(l.existing[j.Name].view()), job.Scope()))
+}
+
+// validate is validateJob for a job of the list.
+func (l *List) validate(j *api.Job) (orrery.Job, []string, error) {
+	cfg := l.catalog.Config
+	job, warnings, err := validateJob(l.client, j, cfg)
+	if err == nil || !l.acceptsRedacted(j) {
+		return job, warnings, err
+	}
+	if job, err = j.ToDomainAsShown(gateway.DefinitionOf(l.existing[j.Name].view()).ForReaders(), cfg); err != nil {
+		return job, nil, err
+	}
+	return checkInCluster(l.client, j, job, cfg, []string{"apply refuses " + orrery.Redacted + " in place of a secret: edit an export that was made with the role write"})
+}
+
+// checkInCluster is the part of validateJob that follows the conversion. It adds to warnings.
+func checkInCluster(c *gateway.Client, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig, warnings []string) (orrery.Job, []string, error) {
 	offered, err := checkExecutor(c, job.Executor)
 	if err := cmp.Or(cfg.Calendars.Check(job.Days), err); err != nil {
 		return job, nil, err
@@ -144,9 +170,29 @@ func missingSecrets(c *gateway.Client, job orrery.Job) (warnings []string) {
 	return warnings
 }
 
-// checkSecrets rejects a list with jobs that refer to secrets that the caller may not use. The state checks this
-// again. Callers without the role write are exempt: they only plan the list.
+// checkSecrets rejects a list with jobs whose secrets would make their write fail.
 func checkSecrets(c *gateway.Client, changes []change) error {
+	if err := checkReserved(c, changes); err != nil {
+		return err
+	}
+	var invalid []api.Mistake
+	for _, ch := range changes {
+		if !ch.writes() {
+			continue
+		}
+		if err := c.CheckKeys(ch.job); err != nil {
+			invalid = append(invalid, ch.source.Mistake(ch.name, check.Within("triggers", err)))
+		}
+	}
+	if len(invalid) > 0 {
+		return invalidJobs(invalid)
+	}
+	return nil
+}
+
+// checkReserved rejects a list with jobs that refer to secrets that the caller may not use. The state checks this
+// again. Callers without the role write are exempt: they only plan the list.
+func checkReserved(c *gateway.Client, changes []change) error {
 	jobs := map[string][]change{}
 	for _, ch := range changes {
 		if !ch.writes() {

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -51,6 +52,10 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 		return c.DeleteJob(ch.name, ch.version)
 	case ch.action == actionRun:
 		return c.Run(&orrerypb.RunRequest{Name: ch.name})
+	case ch.action == actionRetry && ch.execution == 0: // unless an earlier try of the request has cured it
+		return c.Unless(orrery.Errorf(orrery.Conflict, "job %q has no execution whose retry it waits for", ch.name)).Repair(&orrerypb.Repair{Job: ch.name})
+	case ch.action == actionRetry:
+		return c.Repair(&orrerypb.Repair{Execution: ch.execution})
 	case ch.action == actionEnable, ch.action == actionDisable:
 		return c.Toggle(&orrerypb.ToggleRequest{Name: ch.name, Enabled: ch.action == actionEnable})
 	}

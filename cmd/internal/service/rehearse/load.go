@@ -37,6 +37,7 @@ func Load(c *gateway.Client) (*Stored, error) {
 	}
 	for _, name := range k.ScopeNames() {
 		s.Day.SetScope(*k.Scope(name))
+		s.Day.SharesUsers = !k.Scopes.Named(name).ReservesUsers
 	}
 	s.Views, err = c.AllJobs()
 	slices.SortFunc(s.Views, func(a, b *orrerypb.JobView) int { return cmp.Compare(a.GetState().GetUid(), b.GetState().GetUid()) })

@@ -52,13 +52,19 @@ func (m *member) boot() {
 	}
 	boot := actors.ExecutorBoot{
 		Slots: m.Slots, Executors: m.Executors, Server: m.Server, ApplyVersion: store.Version, Tags: m.Tags, RunAs: m.world.day.runAs(m.Member),
-		Resources: map[string]int64{orrery.ResourceCPU: unlimited, orrery.ResourceMemory: unlimited},
+		Resources: m.resources(),
 	}
-	maps.Copy(boot.Resources, m.Resources)
 	for _, p := range m.processes {
 		boot.Processes = append(boot.Processes, actors.ProcessFound{Run: p.run, Ended: p.ended})
 	}
 	m.spawn(actors.ExecutorName, func(env actors.Env) actors.Actor { return actors.NewExecutor(env, nil, m, boot) })
+}
+
+// resources returns what a member has besides slots.
+func (m Member) resources() map[string]int64 {
+	all := map[string]int64{orrery.ResourceCPU: unlimited, orrery.ResourceMemory: unlimited}
+	maps.Copy(all, m.Resources)
+	return all
 }
 
 func (m *member) spawn(name string, actor func(actors.Env) actors.Actor) {

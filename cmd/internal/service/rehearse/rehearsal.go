@@ -32,6 +32,8 @@ type Rehearsal struct {
 	Jobs      []Job                            // in order of creation, which is the order of placement
 	Backfills []*orrerypb.StartBackfillRequest // they start at From
 
+	SharesUsers bool // the scopes do not reserve their users: see [orrery.Scope]
+
 	From, To time.Time     // the reported due times are in [From, To)
 	Late     time.Duration // delay after which a run counts as late
 	Faults   []Fault
@@ -186,7 +188,7 @@ func Thin(j orrery.Job) orrery.Job {
 	if scope != "" {
 		j.Metadata = map[string]string{orrery.ScopeKey: scope}
 	}
-	if scope != "" && su != "" && j.Executor == orrery.ExecutorShell {
+	if su != "" && j.Executor == orrery.ExecutorShell {
 		j.ExecutorConfig = map[string]string{"su": su}
 	}
 	return j
@@ -207,6 +209,9 @@ func (w *world) define(first time.Time) error {
 	config := w.day.Config
 	if len(w.day.Faults) == 0 {
 		config.HeartbeatEvery, config.LostAfter = rareHeartbeat, 10*rareHeartbeat
+	}
+	if w.day.SharesUsers { // as only upgraded clusters do
+		w.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.FormerVersions[0]}}})
 	}
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)}}})
@@ -231,6 +236,10 @@ func (w *world) define(first time.Time) error {
 		var reason error
 		for _, i := range waiting {
 			answer, err := w.put(&w.day.Jobs[i], cmp.Or(after[w.day.Jobs[i].Name], first))
+			if j := &w.day.Jobs[i]; j.Load && (err != nil || answer.GetCode() != "") { // the reason would name it
+				refused, reason = append(refused, i), cmp.Or(reason, errBreaksLoad(j))
+				continue
+			}
 			if err != nil {
 				return err
 			}
@@ -251,6 +260,11 @@ func (w *world) define(first time.Time) error {
 		}
 	}
 	return w.planBackfills()
+}
+
+// errBreaksLoad is the error for a job that the caller may not see, and that the rehearsed state rejects.
+func errBreaksLoad(j *Job) error {
+	return orrery.Invalidf("a job of scope %s depends on what these changes delete or replace", cmp.Or(j.Scope(), orrery.AllScopes))
 }
 
 // put writes a job that is due after a time or, if it is paused then, since the pause began.

@@ -24,7 +24,7 @@ type Report struct {
 
 	Backfill BackfillReport `json:"backfill,omitzero"`
 
-	// Resources has, for those of the cluster, how many runs that use them did not start in time.
+	// Resources has, for those of the cluster and for quotas, how many runs that use them did not start in time.
 	Resources map[string]int `json:"resources,omitempty"`
 
 	Assumed int            `json:"assumed"` // jobs with unknown duration

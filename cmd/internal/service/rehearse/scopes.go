@@ -8,39 +8,93 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// SetScope adds or replaces a scope. It keeps only where and as whom the jobs run: receivers may be secret.
+// SetScope adds or replaces a scope. It keeps only where, as whom and how many at a time the jobs run: receivers may be
+// secret, and other quotas would refuse what the scope has.
 func (r *Rehearsal) SetScope(s orrery.Scope) {
-	if s.Name != orrery.AllScopes {
-		others := slices.DeleteFunc(slices.Clone(r.Scopes), func(o orrery.Scope) bool { return o.Name == s.Name })
-		r.Scopes = append(others, orrery.Scope{Name: s.Name, Members: s.Members, RunAs: s.RunAs})
+	if s.Name == orrery.AllScopes {
+		return
 	}
+	kept := orrery.Scope{Name: s.Name, Members: s.Members, RunAs: s.RunAs}
+	if runs, ok := s.Quota(orrery.QuotaRuns); ok {
+		kept.Quotas = map[orrery.Quota]int64{orrery.QuotaRuns: runs}
+	}
+	r.Scopes = append(slices.DeleteFunc(slices.Clone(r.Scopes), func(o orrery.Scope) bool { return o.Name == s.Name }), kept)
 }
+
+// limitsRuns reports whether a scope has a quota of runs.
+func (r *Rehearsal) limitsRuns(scope string) bool {
+	return slices.ContainsFunc(r.Scopes, func(s orrery.Scope) bool {
+		_, ok := s.Quota(orrery.QuotaRuns)
+		return ok && s.Name == scope
+	})
+}
+
+// otherUser is a user of no scope, which members have whose users are not known.
+const otherUser = "(other)"
 
 // runAs returns the users that a member runs jobs as.
 func (r *Rehearsal) runAs(m Member) string {
-	if m.RunAs != "" || m.Resources != nil {
+	if m.RunAs != "" || m.Resources != nil || len(r.Scopes) == 0 {
 		return m.RunAs
 	}
-	var all []string
+	all := []string{otherUser}
 	for _, s := range r.Scopes {
 		all = append(all, s.RunAs...)
 	}
 	return strings.Join(all, ",")
 }
 
-// whereRuns returns the test of whether a member is for a job, and the same as tags, to name such members by.
+// whereRuns returns the test of whether a member could run a job if it were idle, and the same as tags, to name such
+// members by. The executor and the resources are among these only if they rule a member out.
 func (r *Rehearsal) whereRuns(j *orrery.Job) (matches func(Member) bool, tags map[string]string) {
 	p := j.Placement(r.Config)
-	tags = p.Tags
+	tags = map[string]string{}
+	maps.Copy(tags, p.Tags)
 	if i := slices.IndexFunc(r.Scopes, func(s orrery.Scope) bool { return s.Name == j.Scope() }); i >= 0 {
-		p.Confinement, tags = r.Scopes[i].Confine(j), map[string]string{}
-		maps.Copy(tags, p.Tags)
+		p.Confinement = r.Scopes[i].Confine(j)
 		maps.Copy(tags, p.Confinement.Members)
 		if p.Confinement.User != "" {
 			tags["run-as"] = p.Confinement.User
 		}
+	} else if slices.ContainsFunc(r.Members, func(m Member) bool { return m.RunAs != "" }) {
+		p.Confinement = r.confining().Confine(j)
+		if slices.ContainsFunc(r.Members, func(m Member) bool { return p.Matches(m.Tags) && !p.Confinement.Admits(r.candidate(m)) }) {
+			tags["run-as"] = otherUser
+		}
 	}
-	return func(m Member) bool {
-		return p.Matches(m.Tags) && (p.Confinement == nil || p.Confinement.Admits(orrery.Candidate{Tags: m.Tags, RunAs: r.runAs(m)}))
-	}, tags
+	if j.Elsewhere() { // no member runs it
+		p.Executor = ""
+	}
+	p.Uses = maps.Clone(p.Uses)
+	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool { return r.hasResource(name) })
+	for _, m := range r.Members {
+		if p.Executor != "" && m.Executors != nil && !slices.Contains(m.Executors, p.Executor) && p.Matches(m.Tags) {
+			tags["executor"] = p.Executor
+		}
+		for name, amount := range p.Uses {
+			if !(orrery.Placement{Uses: map[string]int64{name: amount}}).Suits(r.candidate(m)) && p.Matches(m.Tags) {
+				tags[name] = orrery.FormatAmount(name, amount)
+			}
+		}
+	}
+	return func(m Member) bool { return p.Suits(r.candidate(m)) }, tags
+}
+
+// confining returns the scopes as the rehearsed state has them.
+func (r *Rehearsal) confining() orrery.Scopes {
+	all := slices.Clone(r.Scopes)
+	for i := range all {
+		all[i].ReservesUsers = !r.SharesUsers
+	}
+	return orrery.NewScopes(all)
+}
+
+// candidate returns a member as the leader sees it while it is idle.
+func (r *Rehearsal) candidate(m Member) orrery.Candidate {
+	return orrery.Candidate{Tags: m.Tags, Slots: m.Slots, Executors: m.Executors, Has: m.resources(), RunAs: r.runAs(m)}
+}
+
+// hasResource reports whether a resource is one of the cluster, not of each member.
+func (r *Rehearsal) hasResource(name string) bool {
+	return slices.ContainsFunc(r.Resources, func(shared orrery.Resource) bool { return shared.Name == name })
 }

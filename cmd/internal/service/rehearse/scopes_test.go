@@ -34,3 +34,33 @@ func TestAScopeConfinesRehearsedJobs(t *testing.T) {
 		}
 	}
 }
+
+// A job that no member can run waits all day beside free slots. That is not for lack of slots.
+func TestWhatMembersLackIsNamed(t *testing.T) {
+	docker := func(j *orrery.Job) { j.Executor, j.ExecutorConfig = "docker", map[string]string{"image": "recs"} }
+	uses := func(name string, amount int64) func(*orrery.Job) {
+		return func(j *orrery.Job) { j.Uses = map[string]int64{name: amount} }
+	}
+	for want, c := range map[string]struct {
+		needs func(*orrery.Job)
+		first Member // the other one has two slots and a shell
+	}{
+		"There is no member with executor=docker.":       {docker, Member{Executors: []string{"shell"}}},
+		"There is no member with gpu=2.":                 {uses("gpu", 2), Member{Resources: map[string]int64{"gpu": 1}}},
+		"There is no member with slots=3.":               {uses("slots", 3), Member{}},
+		"There is no member with memory=2GB.":            {uses("memory", 2<<30), Member{Resources: map[string]int64{"memory": 1 << 30}}},
+		"Members with executor=docker are full from 13:": {docker, Member{Executors: []string{"shell", "docker"}}},
+		"Members with gpu=1 are full from 13:":           {uses("gpu", 1), Member{Resources: map[string]int64{"gpu": 1}}},
+	} {
+		r := hours(3, 2, 2, job("easy", "*/10 * * * *", time.Second))
+		for _, name := range []string{"a", "b", "c"} {
+			r.Jobs = append(r.Jobs, job(name, "0 13 * * *", 10*time.Minute, c.needs))
+		}
+		r.Members[0].Executors, r.Members[0].Resources = c.first.Executors, c.first.Resources
+		r.Members[1].Executors, r.Members[1].Resources = []string{"shell"}, map[string]int64{"memory": 1 << 30}
+		report, _ := rehearsed(t, r, 1)
+		if got := report.Sentence(); !strings.Contains(got, want) || strings.Contains(got, "All members") {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -33,7 +33,7 @@ type jobStats struct {
 	*Job
 	key    uint64 // from its name, for random numbers
 	group  *groupStats
-	shared []string // the resources of the cluster that it uses
+	shared []string // the resources of the cluster that it uses, and its scope's quota of runs
 	JobReport
 	lastDue, lastStart time.Time
 	usual              time.Duration // the longest time between two due times
@@ -112,9 +112,12 @@ func newStats(w *world) *stats {
 		}
 		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(matches, tags), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
 		for name := range job.Uses {
-			if slices.ContainsFunc(w.day.Resources, func(r orrery.Resource) bool { return r.Name == name }) {
+			if w.day.hasResource(name) {
 				s.jobs[i].shared = append(s.jobs[i].shared, name)
 			}
+		}
+		if w.day.limitsRuns(job.Scope()) {
+			s.jobs[i].shared = append(s.jobs[i].shared, "the quota of scope "+job.Scope())
 		}
 	}
 	return s

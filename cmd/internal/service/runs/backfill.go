@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -139,7 +140,7 @@ func chooseFailedDates(c *gateway.Client, b api.Backfill, request *orrerypb.Star
 		return err
 	case len(all) == 0:
 		return orrery.Errorf(orrery.Conflict, "job %q has had no backfill, or it is no longer kept", b.Jobs[0])
-	case all[0].GetOpen() > 0:
+	case slices.ContainsFunc(all[0].GetJobs(), func(part *orrerypb.BackfillJob) bool { return isOpen(part) && c.SeesJob(part.GetName()) }):
 		return orrery.Errorf(orrery.Conflict, "backfill %d has not ended: wait for it, or cancel it", all[0].GetId())
 	}
 	for _, part := range all[0].GetJobs() {
@@ -153,7 +154,17 @@ func chooseFailedDates(c *gateway.Client, b api.Backfill, request *orrerypb.Star
 	if request.FromDate, request.ToDate = slices.Min(request.Dates), slices.Max(request.Dates); len(b.Params) == 0 {
 		request.Values = all[0].GetRequest().GetValues()
 	}
+	for _, part := range all[0].GetJobs()[:len(all[0].GetRequest().GetNames())] { // the values were given to these
+		if err := c.Caller().Rights.Check(orrery.RoleRun, part.GetScope()); err != nil && len(wire.ToGiven(request.Values).List()) > 0 {
+			return orrery.Errorf(orrery.Forbidden, "backfill %d has the values of another scope: give your own; to repeat those, %v", all[0].GetId(), err)
+		}
+	}
 	return nil
+}
+
+// isOpen reports whether some runs of a job in a backfill have not ended.
+func isOpen(j *orrerypb.BackfillJob) bool {
+	return j.GetTotal() > j.GetSucceeded()+j.GetFailed()+j.GetCancelled()+j.GetSkipped()
 }
 
 func ascending(dates []int32) []int32 { return slices.Compact(slices.Sorted(slices.Values(dates))) }
@@ -226,6 +237,7 @@ func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
 }
 
 // CancelBackfill cancels the backfills of a job, with the waiting runs of the other jobs in them and, with running, all.
+// It warns of the runs that the caller may not cancel.
 func CancelBackfill(c *gateway.Client, job string, running bool) (api.BackfillJob, error) {
 	c = c.Linearizable() // another member may have started one just now
 	all, err := backfillsOf(c, job)
@@ -237,5 +249,21 @@ func CancelBackfill(c *gateway.Client, job string, running bool) (api.BackfillJo
 	if err != nil {
 		return api.BackfillJob{}, err
 	}
+	if scopes := scopesSpared(c, job); len(scopes) > 0 {
+		c.Warn(job, "its runs in scope "+strings.Join(scopes, ", ")+" continue: cancelling them needs the role run there")
+	}
 	return Backfill(c, job)
+}
+
+// scopesSpared returns the scopes in which the backfills of a job have open runs that the caller may not cancel.
+func scopesSpared(c *gateway.Client, job string) (scopes []string) {
+	all, _ := backfillsOf(c.AsMember(), job) // the caller's own read reports a failure
+	for _, b := range all {
+		for _, part := range b.GetJobs() {
+			if isOpen(part) && !c.Caller().Rights.May(orrery.RoleRun, part.GetScope()) {
+				scopes = append(scopes, cmp.Or(part.GetScope(), orrery.AllScopes))
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(scopes)))
 }

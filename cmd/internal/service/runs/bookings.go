@@ -5,8 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -14,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Booking asks for one run of a job.
@@ -62,27 +61,60 @@ func (b Booking) request(c *gateway.Client) (*orrerypb.BookRequest, error) {
 	return &orrerypb.BookRequest{Name: b.Job, Uid: view.GetState().GetUid(), Key: cmp.Or(b.Key, rand.Text()), AtNs: wire.Nanos(at), Values: values}, err
 }
 
-// BookCall books the run for a verified call of a job's trigger, and returns its execution, or 0 if it has none yet.
-// delivery is the same in each repetition of the call, so the client needs no idempotency key; "": the sender has none.
-func BookCall(c *gateway.Client, verified *orrerypb.JobView, delivery string, body []byte) (execution uint64, err error) {
-	view, err := c.LatestJob(verified.GetState().GetName())
+// Call is a verified call of a job's trigger.
+type Call struct {
+	Job  *orrerypb.JobView
+	ID   string // the same in each repetition, so the client needs no idempotency key; "": the sender has none
+	Body []byte
+
+	// Fixed means that the sender cannot change the body. Values that do not fit then fail the run, and not the call.
+	Fixed bool
+}
+
+// BookCall books the run for a call, and returns its execution, or 0 if it has none yet.
+func BookCall(c *gateway.Client, call Call) (execution uint64, err error) {
+	view, err := c.LatestJob(call.Job.GetState().GetName())
 	if err != nil {
 		return 0, err
 	}
-	params := gateway.DefinitionOf(view).Params
 	// The prefix keeps callers from replacing the bookings of users.
-	book := &orrerypb.BookRequest{Name: view.GetState().GetName(), Uid: verified.GetState().GetUid(), Key: "call:" + cmp.Or(delivery, rand.Text()), Source: orrery.TriggerCall}
+	book := &orrerypb.BookRequest{Name: view.GetState().GetName(), Uid: call.Job.GetState().GetUid(), Key: "call:" + cmp.Or(call.ID, rand.Text()), Source: orrery.TriggerCall}
 	if orrery.CheckBookingKey(book.Key) != nil {
-		book.Key = fmt.Sprintf("call:%x", sha256.Sum256([]byte(delivery)))
+		book.Key = fmt.Sprintf("call:%x", sha256.Sum256([]byte(call.ID)))
 	}
-	if book.Values, err = seal(c, params, func() (map[string]string, error) { return params.Extract(body) }); err != nil {
+	params := gateway.DefinitionOf(view).Params
+	values, err := params.Extract(call.Body)
+	if err == nil {
+		book.Values, err = c.Seal(params, values)
+	} else if call.Fixed {
+		book.Values, book.Unchecked, err = wire.FromGiven(orrery.Unfit(err)), true, nil
+	}
+	if err != nil {
 		return 0, err
 	}
+	book.Body = c.KeepBody(call.Body, params, len(values))
 	done, err := c.Book(book)
+	if execution = done.GetExecution(); err == nil && !done.GetChanged() && !book.Unchecked {
+		execution, err = redelivered(c, book, execution)
+	}
 	if code := orrery.CodeOf(err); code == orrery.Unavailable || code == orrery.Unknown {
 		err = orrery.Errorf(code, "the call is not confirmed: send it again with the same id")
 	}
-	return done.GetExecution(), err
+	return execution, err
+}
+
+// redelivered retries the run of a call whose values did not fit when it first came. It returns the call's latest execution.
+func redelivered(c *gateway.Client, book *orrerypb.BookRequest, execution uint64) (uint64, error) {
+	b, err := c.LatestBooking(book.Name, book.Key)
+	if err == nil && b.GetOutcome() != 0 && wire.ToGiven(b.GetValues()).Unfit() != "" {
+		var done gateway.Written
+		done, err = c.Repair(&orrerypb.Repair{Job: book.Name, Booking: book.Key, Values: cmp.Or(book.Values, &orrerypb.Values{})})
+		execution = cmp.Or(done.GetExecution(), execution)
+	}
+	if code := orrery.CodeOf(err); code == orrery.Conflict || code == orrery.NotFound { // somebody else was faster
+		err = nil
+	}
+	return execution, err
 }
 
 // Bookings returns a page of a job's bookings, and their number.
@@ -91,6 +123,20 @@ func Bookings(c *gateway.Client, r *orrerypb.ListBookingsRequest) ([]api.Booking
 	all := []api.Booking{}
 	for _, b := range page {
 		all = append(all, fromBooking(r.Job, b))
+	}
+	return all, total, err
+}
+
+// SearchBookings returns up to limit bookings of any job whose key is a text or contains it, and their number. That is
+// -1 if there are too many keys to examine them all; a whole key is found even then.
+func SearchBookings(c *gateway.Client, text string, limit int) ([]api.Booking, int, error) {
+	page, total, cut, err := c.Bookings(&orrerypb.ListBookingsRequest{Search: text, Limit: uint64(limit)})
+	all := []api.Booking{}
+	for _, b := range page {
+		all = append(all, fromBooking(b.GetJob(), b))
+	}
+	if cut {
+		total = -1
 	}
 	return all, total, err
 }
@@ -115,20 +161,17 @@ func CancelBooking(c *gateway.Client, job, key string) (api.Booking, error) {
 }
 
 func fromBooking(job string, b *orrerypb.Booking) api.Booking {
+	given := wire.ToGiven(b.GetValues())
 	booking := api.Booking{
 		Job: job, Key: b.GetKey(), At: wire.Time(b.GetAtNs()), State: "waiting", Execution: api.FormatID(b.GetExecution()),
-		Source: b.GetSource(), Member: b.GetMember(), By: b.GetAuthor().GetWho(),
+		Source: b.GetSource(), Member: b.GetMember(), By: b.GetAuthor().GetWho(), Reason: b.GetReason(), Error: given.Unfit(),
 	}
 	if outcome := orrery.Outcome(b.GetOutcome()); outcome != orrery.OutcomeNone {
 		booking.State = outcome.String()
 	} else if booking.Execution != "" {
 		booking.State = "started"
 	}
-	var values []*orrerypb.Value
-	plain, sealed := b.GetValues().GetPlain(), b.GetValues().GetSealed()
-	for _, name := range slices.Concat(slices.Sorted(maps.Keys(plain)), slices.Sorted(maps.Keys(sealed))) {
-		values = append(values, &orrerypb.Value{Name: name, Value: plain[name], Secret: sealed[name] != nil})
-	}
-	booking.Values = api.FromValues(values)
+	booking.Trigger, booking.Caller = api.TriggerOf(b.GetKey(), b.GetSource(), b.GetAuthor())
+	booking.Values = api.FromValues(store.ShowValues(given.List()))
 	return booking
 }

@@ -54,7 +54,7 @@ func Parts(c *gateway.Client, id string) ([]api.Execution, error) {
 
 func namesPart(id string) bool { return strings.Contains(id, ".") }
 
-// Describe returns the parts of an execution with what lists omit: its children and its values.
+// Describe returns the parts of an execution with its children and its values.
 func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord) ([]api.Execution, error) {
 	parts := api.FromExecution(record)
 	explain.AddWaits(c, []*orrerypb.ExecutionRecord{record}, parts)

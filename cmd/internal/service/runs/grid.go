@@ -18,15 +18,16 @@ import (
 const maxGridJobs = 50
 
 // Grid returns the latest limit runs of a job's chain that include an execution of the job or of an upstream job.
+// Jobs that wait_for links share no root execution, only a date, so the runs of such a chain are its dates.
 func Grid(c *gateway.Client, name string, limit int) (api.ChainRuns, error) {
 	jobs, cut, err := c.Chain(name, maxGridJobs)
 	if err != nil {
 		return api.ChainRuns{}, err
 	}
-	needs := needsWithin(jobs)
-	depths, before := orrery.Depths(needs), upstream(name, needs)
-	grid := api.ChainRuns{Jobs: []api.ChainRow{}, Runs: []api.ChainRun{}, Cut: cut}
-	runs, wanted := map[uint64]*api.ChainRun{}, map[uint64]bool{}
+	links, waits := linksWithin(jobs)
+	depths, before := orrery.Depths(links), upstream(name, links)
+	grid := api.ChainRuns{Jobs: []api.ChainRow{}, Runs: []api.ChainRun{}, Cut: cut, ByDate: waits}
+	columns := map[columnKey]*column{}
 	for _, view := range jobs {
 		job := view.GetState().GetName()
 		// Twice as many, because a job may also run manually or on its own schedule.
@@ -39,41 +40,84 @@ func Grid(c *gateway.Client, name string, limit int) (api.ChainRuns, error) {
 		}
 		grid.Jobs = append(grid.Jobs, api.ChainRow{Name: job, Depth: depths[job], Since: wire.Time(knownSince(view, records, total))})
 		for _, x := range records {
-			run, created := runs[x.GetRoot()], wire.Time(x.GetCreatedNs())
-			if run == nil {
-				run = &api.ChainRun{Root: strconv.FormatUint(x.GetRoot(), 10), At: created, Executions: map[string]api.ChainCell{}}
-				runs[x.GetRoot()] = run
+			key := keyOf(x, grid.ByDate)
+			if columns[key] == nil {
+				columns[key] = &column{root: x.GetRoot(), createdNs: x.GetCreatedNs(), cells: map[string]api.ChainCell{}}
 			}
-			if created.Before(run.At) {
-				run.At = created
-			}
-			run.Executions[job] = cellOf(x)
-			wanted[x.GetRoot()] = wanted[x.GetRoot()] || before[job]
+			columns[key].add(job, x)
+			columns[key].wanted = columns[key].wanted || before[job]
 		}
 	}
-	for _, root := range slices.Backward(slices.Sorted(maps.Keys(runs))) {
-		if wanted[root] && len(grid.Runs) < limit {
-			grid.Runs = append(grid.Runs, *runs[root])
+	for _, key := range slices.SortedFunc(maps.Keys(columns), latestFirst) {
+		if columns[key].wanted && len(grid.Runs) < limit {
+			grid.Runs = append(grid.Runs, columns[key].run(key.date))
 		}
 	}
 	slices.SortFunc(grid.Jobs, func(x, y api.ChainRow) int { return cmp.Or(x.Depth-y.Depth, cmp.Compare(x.Name, y.Name)) })
 	return grid, nil
 }
 
-// needsWithin returns each job's needs among the given jobs.
-func needsWithin(views []*orrerypb.JobView) map[string][]string {
-	needs := make(map[string][]string, len(views))
+// columnKey is what the executions of a column share: a date, or else a root.
+type columnKey struct {
+	date orrery.Date
+	root uint64
+}
+
+func keyOf(x *orrerypb.ExecutionRecord, byDate bool) columnKey {
+	if byDate && x.GetDate() != 0 {
+		return columnKey{date: orrery.Date(x.GetDate())}
+	}
+	return columnKey{root: x.GetRoot()}
+}
+
+func latestFirst(x, y columnKey) int {
+	return cmp.Or(cmp.Compare(y.date, x.date), cmp.Compare(y.root, x.root))
+}
+
+// column collects the executions of a run.
+type column struct {
+	root      uint64 // the earliest of its executions, as is createdNs
+	createdNs int64
+	cells     map[string]api.ChainCell
+	wanted    bool // it has an execution of the grid's job, or of one upstream
+}
+
+// add adds an execution. Those of one job must come newest first.
+func (c *column) add(job string, x *orrerypb.ExecutionRecord) {
+	c.root, c.createdNs = min(c.root, x.GetRoot()), min(c.createdNs, x.GetCreatedNs())
+	switch cell, taken := c.cells[job]; {
+	case taken && orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSkipped:
+	case taken && cell.State != orrery.OutcomeSkipped.String():
+		cell.Earlier++
+		c.cells[job] = cell
+	default:
+		c.cells[job] = cellOf(x)
+	}
+}
+
+func (c *column) run(date orrery.Date) api.ChainRun {
+	run := api.ChainRun{Root: strconv.FormatUint(c.root, 10), At: wire.Time(c.createdNs), Executions: c.cells}
+	if date != 0 {
+		run.Date = date.String()
+	}
+	return run
+}
+
+// linksWithin returns the jobs that each job needs or waits for, among the given ones, and whether any waits.
+func linksWithin(views []*orrerypb.JobView) (links map[string][]string, waits bool) {
+	links = make(map[string][]string, len(views))
 	for _, v := range views {
-		needs[v.GetState().GetName()] = nil
+		links[v.GetState().GetName()] = nil
 	}
 	for _, v := range views {
-		for _, need := range v.GetRecord().GetJob().GetNeeds() {
-			if _, within := needs[need.GetJob()]; within {
-				needs[v.GetState().GetName()] = append(needs[v.GetState().GetName()], need.GetJob())
+		name, job := v.GetState().GetName(), v.GetRecord().GetJob()
+		for i, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
+			if _, within := links[need.GetJob()]; within {
+				links[name], waits = append(links[name], need.GetJob()), waits || i >= len(job.GetNeeds())
 			}
 		}
 	}
-	return needs
+	return links, waits
 }
 
 // upstream returns a job and all its direct and indirect dependencies.

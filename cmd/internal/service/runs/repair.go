@@ -1,23 +1,116 @@
 package runs
 
 import (
+	"cmp"
+	"errors"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Repair repairs the execution with an id, and returns the parts of the first new execution. done is set whenever the
-// repair has happened, even with an error.
-func Repair(c *gateway.Client, id string, r *orrerypb.Repair) (parts []api.Execution, done gateway.Written, err error) {
-	execution, _, err := api.ParseExecutionID(id)
-	if err != nil {
+// Retry runs again what did not succeed in the execution with an id, and returns the parts of the first new execution.
+// changed replace the values of their names. done is set whenever the repair has happened, even with an error.
+func Retry(c *gateway.Client, id string, changed map[string]string) (parts []api.Execution, done gateway.Written, err error) {
+	r := &orrerypb.Repair{}
+	if r.Execution, err = parseRepaired(id); err != nil {
 		return nil, done, err
 	}
-	if namesPart(id) {
-		return nil, done, orrery.Invalidf("execution %q: a repair covers all parts that did not succeed: expected %d", id, execution)
+	var invalid error
+	switch old, err := c.LatestExecution(r.Execution); {
+	case err != nil && orrery.CodeOf(err) != orrery.NotFound:
+		invalid = err
+	case needsRepair(old):
+		r.Values, invalid = valuesOfRetry(c, old, changed)
+	case len(changed) > 0:
+		r.Values = &orrerypb.Values{} // the leader says why it cannot have any
 	}
-	r.Execution = uint64(execution)
+	return repair(c.Unless(invalid), r)
+}
+
+// RetryBooking is Retry for the last run of a booking, which may have left the history.
+func RetryBooking(c *gateway.Client, job, key string, changed map[string]string) (parts []api.Execution, done gateway.Written, err error) {
+	r := &orrerypb.Repair{Job: job, Booking: key}
+	b, invalid := c.LatestBooking(job, key)
+	last := &orrerypb.ExecutionRecord{Id: b.GetExecution(), JobName: job, Booking: key, Outcome: b.GetOutcome(), Given: b.GetValues()}
+	if invalid == nil && needsRepair(last) {
+		if b.GetDueNs() == 0 { // an earlier release has kept no values
+			if record, err := c.PeekExecution(last.Id); err == nil {
+				last.Given = record.GetGiven()
+			}
+		}
+		r.Values, invalid = readAgain(c, last, b.GetBody(), changed)
+	}
+	return repair(c.Unless(invalid), r)
+}
+
+func parseRepaired(id string) (uint64, error) {
+	execution, _, err := api.ParseExecutionID(id)
+	if err == nil && namesPart(id) {
+		err = orrery.Invalidf("execution %q: a repair covers all parts that did not succeed: expected %d", id, execution)
+	}
+	return uint64(execution), err
+}
+
+func needsRepair(x *orrerypb.ExecutionRecord) bool {
+	outcome := orrery.Outcome(x.GetOutcome())
+	return x.GetId() != 0 && outcome != orrery.OutcomeNone && outcome != orrery.OutcomeSucceeded && x.GetRepairedBy() == 0
+}
+
+// valuesOfRetry is readAgain with the body that the booking of an execution has kept.
+func valuesOfRetry(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[string]string) (*orrerypb.Values, error) {
+	var body *orrerypb.Body
+	if key := store.BookingKeyOf(old); key != "" {
+		b, err := c.LatestBooking(old.GetJobName(), key)
+		if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+			return nil, err
+		}
+		if b.GetExecution() == old.GetId() {
+			body = b.GetBody()
+		}
+	}
+	return readAgain(c, old, body, changed)
+}
+
+// readAgain returns all given values of a retry, checked against today's definition, or nil if they stay the same.
+// The first of these counts: the changed ones, those of the old execution, those in the body.
+func readAgain(c *gateway.Client, old *orrerypb.ExecutionRecord, body *orrerypb.Body, changed map[string]string) (*orrerypb.Values, error) {
+	former := wire.ToGiven(old.GetGiven())
+	if len(changed) == 0 && body == nil && former.Unfit() == "" {
+		return nil, nil
+	}
+	view, err := c.LatestJob(old.GetJobName())
+	if err != nil {
+		return nil, err
+	}
+	job := gateway.DefinitionOf(view)
+	if err := job.Params.CheckNames(orrery.Given{Values: changed}); err != nil {
+		return nil, err
+	}
+	kept, plain := job.Params.Declared(former), map[string]string{}
+	content, lost := c.OpenBody(body)
+	if lost == nil {
+		if plain, err = job.Params.ExtractWith(content, kept.With(orrery.Given{Values: changed})); err != nil {
+			return nil, err
+		}
+	}
+	plain = orrery.Given{Values: plain}.With(orrery.Given{Values: changed}).Values
+	_, err = store.ValuesOf(&job, &orrerypb.ExecutionRecord{
+		Given: wire.FromGiven(kept.With(orrery.Given{Values: plain})), Inherited: old.GetInherited(), Parents: old.GetParents(),
+	})
+	if lost != nil && former.Unfit() != "" && (err != nil || len(changed) == 0 && len(job.Params) > 0) {
+		return nil, orrery.Invalidf("execution %d: %v; %v: give the values yourself", old.GetId(), cmp.Or(err, errors.New(former.Unfit())), lost)
+	} else if err != nil {
+		return nil, err
+	}
+	sealed, err := c.SealUnchecked(job.Params, plain)
+	return cmp.Or(wire.FromGiven(kept.With(sealed)), &orrerypb.Values{}), err
+}
+
+func repair(c *gateway.Client, r *orrerypb.Repair) (parts []api.Execution, done gateway.Written, err error) {
 	if done, err = c.Repair(r); err != nil {
 		return nil, gateway.Written{}, err
 	}
@@ -32,7 +125,7 @@ func Repair(c *gateway.Client, id string, r *orrerypb.Repair) (parts []api.Execu
 
 // createdRepair returns a record of a repair with only what its request determines.
 func createdRepair(r *orrerypb.Repair, id uint64) *orrerypb.ExecutionRecord {
-	record := &orrerypb.ExecutionRecord{Id: id, Cause: uint32(orrery.CauseRepair), State: uint32(orrery.StateQueued), Ready: true}
+	record := &orrerypb.ExecutionRecord{Id: id, JobName: r.Job, Cause: uint32(orrery.CauseRepair), State: uint32(orrery.StateQueued), Ready: true}
 	if r.Done {
 		record.State, record.Outcome, record.Marked = uint32(orrery.StateClosed), uint32(orrery.OutcomeSucceeded), true
 	}

@@ -8,12 +8,14 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 const (
 	scanPerSearch = 1_000_000 // records for one search; the client continues from there
-	minOpenPage   = 500       // minimum number of open executions to request when filtering by state
+	minSiftedPage = 500       // minimum number of executions to request if the store cannot apply all filters
 )
 
 // Query asks for the latest executions that match. Each list allows any of its values, and all if it is empty.
@@ -22,6 +24,7 @@ type Query struct {
 	Limit  int    // of executions
 	Before uint64 // only older ones than this; 0: all
 	Member string // only those with an attempt on this member; "": all
+	Text   string // only those with this text in a value, their booking's key, or who started them; case is ignored
 
 	States, Causes, Reasons []string
 }
@@ -36,15 +39,18 @@ func Search(c *gateway.Client, q Query) (all []api.Execution, more uint64, err e
 	var records []*orrerypb.ExecutionRecord
 	for scanned := 0; len(records) < q.Limit; scanned += gateway.ScanPerRequest {
 		req.Limit = uint64(min(q.Limit-len(records), gateway.PageSize))
-		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) {
-			req.Limit = max(req.Limit, minOpenPage)
+		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) || q.Text != "" {
+			req.Limit = max(req.Limit, minSiftedPage)
 		}
 		found, next, err := c.SearchExecutions(req)
 		if err != nil {
 			return nil, 0, err
 		}
 		for i, r := range found {
-			parts := slices.DeleteFunc(api.FromExecution(r), func(x api.Execution) bool { return len(q.States) > 0 && !slices.Contains(q.States, x.State) })
+			if r.Values == nil { // an older server sends only those that were given
+				r.Values = store.ShowValues(wire.ToGiven(r.GetGiven()).List())
+			}
+			parts := slices.DeleteFunc(api.FromExecution(r), q.rejects)
 			if len(parts) > 0 {
 				records, all = append(records, r), append(all, parts...)
 			}
@@ -61,8 +67,18 @@ func Search(c *gateway.Client, q Query) (all []api.Execution, more uint64, err e
 	return api.NotNull(all), req.Before, nil
 }
 
+// rejects applies the filters that the store does not. Secret values are masked by now, so no search reveals one.
+func (q Query) rejects(x api.Execution) bool {
+	if len(q.States) > 0 && !slices.Contains(q.States, x.State) {
+		return true
+	}
+	has := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(q.Text)) }
+	return q.Text != "" && !has(api.DescribeValues(x.Values)) && !has(x.Booking) && !has(x.StartedBy())
+}
+
 func (q Query) request() (*orrerypb.ListExecutionsRequest, error) {
 	req := q.Filter.request()
+	req.Values = true
 	req.Member, req.Before, req.Open, req.Real = q.Member, q.Before, len(q.States) > 0, len(q.States) == 0 && !q.Skipped
 	for _, state := range q.States {
 		outcome, known := executionStates[state]

@@ -18,7 +18,7 @@ const maxTestTime = time.Hour
 
 // Test is one run of a job that is not saved. It runs on one member, outside the cluster's state.
 type Test struct {
-	Attempt *orrerypb.RunAttempt
+	Attempt *orrerypb.RunAttempt // complete after Confine
 
 	job       orrery.Job
 	placement orrery.Placement
@@ -47,12 +47,11 @@ func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[st
 	}
 	job.Uses = nil // a test holds nothing of its member either
 	placement := job.Placement(k.Config)
-	placement.Confinement = k.Scope(job.Scope()).Confine(&job)
+	placement.Confinement = k.Confine(&job)
 	return &Test{job: job, placement: placement, Attempt: wire.TranslateLegacy(&orrerypb.RunAttempt{
 		Job: job.Name, Cause: uint32(orrery.CauseManual), Date: int32(job.DateAt(k.Config, time.Now())),
-		Executor: job.Executor, ExecutorConfig: job.ExecutorConfig, Secrets: secrets, Params: params, Legacy: job.Legacy,
+		Executor: job.Executor, ExecutorConfig: job.AttemptOptions(), Secrets: secrets, Params: params, Legacy: job.Legacy,
 		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestTime), maxTestTime)), KillGraceNs: int64(job.KillGrace),
-		Confinement: wire.FromConfinement(placement.Confinement),
 	})}, nil
 }
 
@@ -73,12 +72,14 @@ func (t *Test) Place(c *gateway.Client, members []orrery.Candidate, wanted strin
 	return wanted, nil
 }
 
-// CheckMember returns an error unless the job's scope may use this member: the list that Place had may have been stale.
-// The supervisor checks the user.
-func (t *Test) CheckMember(self gateway.Self) error {
-	if against := t.placement.Confinement.Against(orrery.Candidate{Tags: self.Tags, UsersUnknown: true}); against != "" {
+// Confine completes the attempt for this member. It returns an error unless the job may use it: the list that Place had
+// may have been stale. The supervisor checks a scope's user.
+func (t *Test) Confine(self gateway.Self) error {
+	here := orrery.Candidate{Tags: self.Tags, RunAs: self.RunAs, UsersUnknown: true}
+	if against := t.placement.Confinement.Against(here); against != "" {
 		return orrery.Errorf(orrery.Conflict, "job %q cannot run here: %s %s", t.job.Name, self.Name, against)
 	}
+	t.Attempt.Confinement = wire.FromConfinement(t.placement.Confinement.On(here))
 	return nil
 }
 

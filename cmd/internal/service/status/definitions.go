@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // addCatalog adds the pauses, and the calendars that run out of dates.
@@ -25,7 +26,7 @@ func addCatalog(c *gateway.Client, s *api.Status) error {
 	if s.WritesPaused {
 		s.ProblemOf(api.KindPause, "creating and changing jobs is paused: run orrery resume --writes to continue")
 	}
-	endless := slices.DeleteFunc(slices.Clone(s.Pauses), func(w api.Window) bool { return ends(k.Pause(w.Pause), now) })
+	endless := slices.DeleteFunc(slices.Clone(s.Pauses), func(w api.Window) bool { return ends(k.Pause(w.Pause), now) || isForFailures(c, k.Pause(w.Pause)) })
 	for _, w := range first(endless) {
 		s.ProblemOf(api.KindPause, "pause %s, written by %s, holds %s and has no end: run orrery resume %[1]s, or set until", w.Pause, cmp.Or(w.By, "an unknown user"), w.Whom)
 	}
@@ -44,6 +45,15 @@ func ends(p *orrery.PausePlan, now time.Time) bool {
 	w, _ := orrery.Pauses{p}.At(now)
 	_, continues := orrery.Pauses{p}.At(w.Until)
 	return !p.Until.IsZero() || !w.Until.IsZero() && !continues
+}
+
+// isForFailures reports whether a pause is that of a job's pause_after. The job needs attention for it.
+func isForFailures(c *gateway.Client, p *orrery.PausePlan) bool {
+	if len(p.Jobs) != 1 {
+		return false
+	}
+	view, err := c.PeekJob(p.Jobs[0])
+	return err == nil && view.GetState().GetPausedAfter() && store.FailurePause(view.GetState()) == p.Name
 }
 
 // usedCalendar is a calendar with one of its users.

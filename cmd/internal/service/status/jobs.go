@@ -1,28 +1,16 @@
 package status
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	"github.com/orrery-scheduler/orrery/internal/gate"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
-)
-
-const (
-	// stuckAfter is how long an execution may wait to start before it is reported.
-	stuckAfter = time.Minute
-
-	// maxOpenChecked is the maximum number of open executions checked, oldest first.
-	maxOpenChecked = 200
 )
 
 // addNext adds the number of jobs and the next due times.
@@ -53,69 +41,10 @@ func firstWithStatus(c *gateway.Client, r *orrerypb.ListJobsRequest) ([]*orreryp
 	return jobs, total, err
 }
 
-// addUnplaced adds jobs whose latest due time found no member. Their executions may be too short-lived to appear as stuck.
-func addUnplaced(c *gateway.Client, s *api.Status) error {
-	unplaced, total, err := firstWithStatus(c, &orrerypb.ListJobsRequest{Status: "unplaced", Disabled: gateway.OnlyEnabled})
-	if len(unplaced) == 0 {
-		return err
-	}
-	k, err := c.Catalog()
-	if err != nil {
-		return err
-	}
-	cluster := explain.Of(c, k, c.Candidates())
-	for _, v := range unplaced {
-		job := gateway.DefinitionOf(v)
-		why := cmp.Or(cluster.WaitOf(job).Shortfall, "all members were unavailable or full; one is available now")
-		s.Unplaced = append(s.Unplaced, api.UnplacedJob{Job: job.Name, Why: why})
-		s.ProblemOf(api.KindJob, "job %s did not run at its last due time: %s", job.Name, why)
-	}
-	if s.AllUnplaced = total; total > len(unplaced) {
-		s.ProblemOf(api.KindJob, "%d more jobs found no member: see orrery job list --status unplaced", total-len(unplaced))
-	}
-	return nil
-}
-
-// addStuck adds the number of open executions, and those that have waited for too long.
-func addStuck(c *gateway.Client, s *api.Status) error {
-	open, total, err := c.FirstExecutions(&orrerypb.ListExecutionsRequest{Open: true, Ascending: true, Limit: maxOpenChecked})
-	if err != nil {
-		return err
-	}
-	s.Open = total
-	stuck := first(slices.DeleteFunc(slices.Clone(open), func(r *orrerypb.ExecutionRecord) bool {
-		return !isStuck(r) || slices.ContainsFunc(s.Unplaced, func(j api.UnplacedJob) bool { return j.Job == r.GetJobName() })
-	}))
-	var ready []string
-	for _, r := range stuck {
-		if explain.WaitsForMember(r) {
-			ready = append(ready, r.GetJobName())
-		}
-	}
-	waits := explain.Waits(c, ready)
-	for _, r := range stuck {
-		x := api.FromExecution(r)[0]
-		run := api.StuckRun{Job: x.JobName, Execution: x.ID, Since: x.CreatedAt, Why: cmp.Or(x.Reason, x.WaitsFor)}
-		switch wait, known := waits[x.JobName]; {
-		case !known || !explain.WaitsForMember(r):
-		case wait.InLine():
-			continue
-		case x.Reason == "":
-			run.Why = wait.String()
-		default:
-			run.Why += ": " + wait.String()
-		}
-		s.Stuck = append(s.Stuck, run)
-		s.ProblemOf(api.KindJob, "execution %s of %s has waited for %s: %s", run.Execution, run.Job, api.Ago(run.Since, time.Now()), run.Why)
-	}
-	return nil
-}
-
-// isStuck reports whether an execution has waited too long for other runs or a member. Other waits are planned, and may
-// take hours.
-func isStuck(r *orrerypb.ExecutionRecord) bool {
-	wait := gate.WaitOf(r)
-	return (wait == gate.ForOverlap || wait == gate.ForMember) && r.GetBackfill() == 0 && time.Since(wire.Time(max(r.GetCreatedNs(), r.GetReleasedNs()))) > stuckAfter
+// addOpen adds the number of open executions.
+func addOpen(c *gateway.Client, s *api.Status) (err error) {
+	_, s.Open, err = c.FirstExecutions(&orrerypb.ListExecutionsRequest{Open: true, Ascending: true, Limit: 1})
+	return err
 }
 
 // addOrphans adds the executions that may still run on a machine whose name another one has taken.
@@ -190,18 +119,4 @@ func addDropped(c *gateway.Client, s *api.Status) error {
 		s.Problem("jobs with dropped writes: %d; see orrery job dropped, or keep them as they are with orrery job dropped --dismiss", len(all))
 	}
 	return err
-}
-
-// addTriggers reports triggers that do not work.
-func (r *Reporter) addTriggers(c *gateway.Client, s *api.Status) error {
-	reports, limit := r.member.Standing().Reports, len(s.Problems)+maxItems
-	for _, m := range c.Candidates() {
-		problems := reports[m.Member].WatchProblems
-		for _, job := range slices.Sorted(maps.Keys(problems)) {
-			if len(s.Problems) < limit && c.SeesJob(job) {
-				s.ProblemOf(api.KindJob, "a trigger of job %s has a problem on %s: %s", job, m.Member, problems[job])
-			}
-		}
-	}
-	return nil
 }

@@ -36,7 +36,7 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 		_, votes := lags[m.Name]
 		switch {
 		case slices.Contains(tooOld, m.Name):
-			s.Problem("server %s runs a release that is too old for the cluster's state: upgrade it, or stop it and run orrery member remove %s", m.Name, m.Name)
+			s.Problem("server %s runs a release that is too old for the cluster's state: upgrade it, or stop it and run orrery member delete %s", m.Name, m.Name)
 		case silent[i] && needsOperator(health[i]):
 			s.Problem("%s %s", role, health[i].Reason)
 		case silent[i] && m.Name == s.Leader:

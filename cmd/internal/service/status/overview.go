@@ -39,8 +39,9 @@ func (r *Reporter) Overview(c *gateway.Client) (api.Overview, error) {
 		if leader == "" || err != nil {
 			o = r.buildOverview(shared)
 			reportLeaderError(&o.Status, leader, err)
-			o.Well = len(o.Problems) == 0
 		}
+		r.completeOlder(shared, &o.Status, true)
+		o.Well = len(o.Problems) == 0
 		return o
 	})
 }

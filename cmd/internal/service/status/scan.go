@@ -21,11 +21,14 @@ const (
 	// scanWait is how long a status waits for a scan before it uses the previous result. Together with probeTimeout,
 	// it must stay below the two seconds that other members wait for a status.
 	scanWait = 700 * time.Millisecond
+
+	// briefScanWait is like scanWait, for what needs attention: a status waits for both, and pages ask often.
+	briefScanWait = 100 * time.Millisecond
 )
 
 // get returns the result of scan, which runs in the background, one at a time and for at most scanReuse. With
 // reuse, the result also serves later calls. After an error, the previous result stays.
-func (s *jobScan) get(ctx context.Context, scan func(context.Context) (found []suspect, reuse bool, err error)) []suspect {
+func (s *jobScan) get(ctx context.Context, wait time.Duration, scan func(context.Context) (found []suspect, reuse bool, err error)) []suspect {
 	s.mu.Lock()
 	if s.running == nil && time.Now().After(s.until) {
 		s.running = make(chan struct{})
@@ -37,7 +40,7 @@ func (s *jobScan) get(ctx context.Context, scan func(context.Context) (found []s
 		select {
 		case <-running:
 		case <-ctx.Done():
-		case <-time.After(scanWait):
+		case <-time.After(wait):
 		}
 	}
 	s.mu.Lock()

@@ -8,13 +8,15 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // tokenNotice is how long before its end a status names a token.
 const tokenNotice = 14 * 24 * time.Hour
 
-// addScopes warns of scopes that do not keep their teams apart, and of tokens that are about to expire.
+// addScopes reports scopes that cannot work. It warns of scopes that do not keep their teams apart, and of tokens that are about to expire.
 func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 	k, err := c.Catalog()
 	if err != nil {
@@ -27,12 +29,17 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 			older = append(older, fmt.Sprintf("member %s has a release without scopes, so it takes none of their jobs, and may show them to its callers: upgrade it", m.Member))
 		}
 	}
-	users := map[string]*orrery.Scope{}
+	users, members := map[string]*orrery.Scope{}, c.Candidates()
+	var unworkable []string
 	for _, name := range k.ScopeNames() {
 		scope := k.Scope(name)
+		unworkable = append(unworkable, explain.Unworkable(c, scope, members)...)
 		if scope.AllowsAnyUser() {
 			open = append(open, fmt.Sprintf("scope %s has run_as: any, so its jobs may run as the agent and take over the cluster: name its users", name))
 			continue
+		}
+		if scope.RunsAsRoot() {
+			open = append(open, fmt.Sprintf("scope %s has root in run_as, which no member allows, since such jobs could take over the cluster: name another user", name))
 		}
 		for _, entry := range scope.RunAs {
 			user, _, _ := strings.Cut(entry, ":")
@@ -42,6 +49,9 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 			users[user] = cmp.Or(users[user], scope)
 		}
 	}
+	for _, problem := range firstOf(unworkable, "%d more scopes have no member or lack a secret") {
+		s.ProblemOf(api.KindScope, "%s", problem)
+	}
 	if len(c.Caller().Rights.Where(orrery.RoleAdmin)) > 0 && k.StoresTokens() {
 		tokens, _ := c.Tokens() // the other parts report a failure
 		for _, t := range tokens {
@@ -50,7 +60,7 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 			}
 		}
 	}
-	for _, all := range [][]string{older, open, shared, ending} {
+	for _, all := range [][]string{older, open, k.PipelineWarnings(), shared, ambiguousRoles(c, k), ending} {
 		s.Warnings = append(s.Warnings, first(all)...)
 	}
 	return nil
@@ -59,4 +69,14 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 // mayShareMembers reports whether a member can have the tags of two scopes.
 func mayShareMembers(a, b *orrery.Scope) bool {
 	return a.CheckJob(orrery.Job{Tags: b.Members}) == nil
+}
+
+// ambiguousRoles warns the admins of a scope of entries from an earlier release that a group can pass for.
+func ambiguousRoles(c *gateway.Client, k gateway.Catalog) (warnings []string) {
+	for _, name := range append([]string{orrery.AllScopes}, k.ScopeNames()...) {
+		if entries := store.AmbiguousEntries(k.Record(api.KindScope, name)); len(entries) > 0 && c.Caller().Rights.May(orrery.RoleAdmin, name) && k.KnowsPeople() {
+			warnings = append(warnings, fmt.Sprintf("scope %s gives a role to %[2]s, and so also to any group of that name: write user:%[2]s or group:%[2]s", name, entries[0]))
+		}
+	}
+	return warnings
 }

@@ -1,5 +1,5 @@
-// Package status finds the problems of a cluster: of its members (members.go, states.go), of its jobs (jobs.go,
-// failed.go), of its pauses, calendars and resources (definitions.go), and what only deserves a warning (scopes.go,
+// Package status finds the problems of a cluster: of its members (members.go, states.go), of its jobs (attention.go,
+// worded by cure.go and summary.go; jobs.go), of its pauses, calendars and resources (definitions.go), of its limits and quotas (fills.go), and what only deserves a warning (scopes.go,
 // suspects.go). An overview adds counts for the first page of the web interface.
 package status
 
@@ -38,9 +38,10 @@ const Silent = math.MaxUint64
 
 // Peers asks other members. Each call ends after a few seconds.
 type Peers interface {
-	// Status and Overview ask on behalf of a caller. The error is [ErrNotServed] if the member has no such report.
+	// Status, Overview and Attention ask on behalf of a caller. The error is [ErrNotServed] if the member has no such report.
 	Status(c *gateway.Client, member string) (api.Status, error)
 	Overview(c *gateway.Client, member string) (api.Overview, error)
+	Attention(c *gateway.Client, member, job string) ([]api.Attention, error)
 
 	// Liveness returns a member's [Reporter.Liveness]. The error is [ErrExpired] if its certificate is refused for its age.
 	Liveness(ctx context.Context, member string) (api.Health, error)
@@ -79,6 +80,7 @@ func (r *Reporter) Status(c *gateway.Client) (s api.Status) {
 		s = r.build(c, false)
 		reportLeaderError(&s, leader, err)
 	}
+	r.completeOlder(c, &s, false)
 	s.Well = len(s.Problems) == 0
 	return s
 }
@@ -101,13 +103,13 @@ func reportLeaderError(s *api.Status, leader string, err error) {
 // check adds one kind of facts and problems to a status. It fails if the state cannot be read.
 type check func(*gateway.Client, *api.Status) error
 
-// build returns the status as this member sees it. For an overview it has more about failed jobs, and lacks the warnings
+// build returns the status as this member sees it. For an overview it has more about jobs that need attention, and lacks the warnings
 // that need all jobs.
 func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 	standing := r.member.Standing()
 	s := api.Status{
 		Member: r.self, Leader: standing.Leader, Since: standing.Since, Problems: []string{}, ProblemKinds: []string{},
-		Failed: []string{}, Behind: []api.Lag{}, Stuck: []api.StuckRun{}, FailedJobs: []api.FailedJob{}, Next: []api.UpcomingStart{},
+		Attention: []api.Attention{}, Failed: []string{}, Behind: []api.Lag{}, Stuck: []api.StuckRun{}, FailedJobs: []api.FailedJob{}, Next: []api.UpcomingStart{},
 	}
 	if s.Leader == "" {
 		s.Problem("%s knows no leader: %s", s.Member, standing.Waits)
@@ -116,7 +118,7 @@ func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 		s.Problem("%s", standing.Bugs)
 	}
 	r.addMembers(c, &s, standing.TooOld)
-	checks := []check{addCatalog, addDropped, addResources, r.addTriggers, addNext, addFailed(forOverview), addUnplaced, addStuck, addOrphans, addEarly, addBothSides, r.addScopes}
+	checks := []check{addCatalog, addDropped, addResources, addFills, addNext, r.addAttention(forOverview), addOpen, addOrphans, addEarly, addBothSides, r.addScopes}
 	if !forOverview { // which is built every second
 		checks = append(checks, r.addSuspects)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -23,10 +24,11 @@ type suspect struct {
 	job       orrery.Job // only its name, scope and what decides its placement
 	variables []string   // that it takes from the agent
 	changes   []string   // that an upgrade made to its behavior
+	noMember  bool       // it is due soon, and no member could run it
 }
 
-// addSuspects warns of jobs that use variables which they do not inherit, and of those that an upgrade changed. It never
-// fails: the other parts of a status report why jobs cannot be read.
+// addSuspects warns of jobs that use variables which they do not inherit, that run as another scope's user, or that an
+// upgrade changed. It never fails: the other parts of a status report why jobs cannot be read.
 func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 	k, err := c.Catalog()
 	if err != nil {
@@ -34,8 +36,8 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 	}
 	members := slices.DeleteFunc(c.Candidates(), func(m orrery.Candidate) bool { return slices.Contains(s.Failed, m.Member) })
 	variables := r.withheld.Check(c.Context(), k, members)
-	var lacking, changed []string
-	for _, j := range r.scan.get(c.Context(), func(ctx context.Context) ([]suspect, bool, error) { return findSuspects(c.Detached(ctx).AsMember()) }) {
+	var lacking, changed, intruding []string
+	for _, j := range r.suspects(c, scanWait) {
 		scope := j.job.Scope()
 		if !c.Sees(scope) {
 			continue
@@ -47,13 +49,22 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 		default:
 			lacking = append(lacking, "job "+j.job.Name+" uses a variable of the agent that jobs do not inherit: the status names it to callers with the role write")
 		}
+		if intrusion := k.Intrusion(&j.job, members); intrusion != "" {
+			intruding = append(intruding, "job "+j.job.Name+" "+intrusion)
+		}
 		for _, change := range j.changes {
 			changed = append(changed, "job "+j.job.Name+" was stored before release 1.0.0: "+change+"; its next change ends this warning")
 		}
 	}
+	s.Warnings = append(s.Warnings, firstOf(intruding, "%d more jobs without a defined scope run as the user of one: orrery job export | orrery job plan -f - names all")...)
 	s.Warnings = append(s.Warnings, firstOf(lacking, "%d more jobs use variables that they do not inherit: orrery job export | orrery job plan -f - names all")...)
 	s.Warnings = append(s.Warnings, firstOf(changed, "%d more such warnings about jobs that were stored before release 1.0.0")...)
 	return nil
+}
+
+// suspects returns the result of a scan of all jobs, or of the previous one if that takes longer than wait.
+func (r *Reporter) suspects(c *gateway.Client, wait time.Duration) []suspect {
+	return r.scan.get(c.Context(), wait, func(ctx context.Context) ([]suspect, bool, error) { return findSuspects(c.Detached(ctx).AsMember()) })
 }
 
 // firstOf shortens a list to maxItems, and a line with the number of the others.
@@ -72,11 +83,13 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 	}
 	deadlines := map[string]bool{} // the jobs that have a start_deadline
 	var afterFailure []orrery.Job  // older jobs that run after a failure
+	cluster := explain.Of(c, k, c.Candidates())
 	now := time.Now()
 	total, err := c.ScanJobs(func(page []*orrerypb.JobView) bool {
 		for _, v := range page {
 			job := gateway.DefinitionOf(v)
 			j := suspect{job: placedLike(job), variables: job.OuterVariables()}
+			j.noMember = lacksMember(cluster, v.GetState(), job) != ""
 			if job.StartDeadline > 0 {
 				deadlines[job.Name] = true
 			}
@@ -86,7 +99,7 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 					afterFailure = append(afterFailure, j.job)
 				}
 			}
-			if j.variables != nil || j.changes != nil {
+			if j.noMember || j.variables != nil || j.changes != nil || k.Scopes.MayIntrude(&job) {
 				found = append(found, j)
 			}
 		}

@@ -100,7 +100,7 @@ func (c Check) Lack(job orrery.Job, variables []string) (l Lack) {
 		return l
 	}
 	wanted := job.Placement(c.catalog.Config)
-	p := orrery.Placement{Tags: wanted.Tags, Executor: wanted.Executor, Confinement: c.catalog.Scope(job.Scope()).Confine(&job)}
+	p := orrery.Placement{Tags: wanted.Tags, Executor: wanted.Executor, Confinement: c.catalog.Confine(&job)}
 	for _, m := range c.members {
 		lacked := slices.DeleteFunc(slices.Clone(variables), func(name string) bool {
 			_, withheld := slices.BinarySearch(c.names()[m.Member], name)

@@ -36,7 +36,7 @@ export const denied = { call: () => {} };
  * @param {string} method
  * @param {string} path relative to the API's root, without a leading slash
  * @param {{query?: Record<string, unknown> | URLSearchParams, body?: unknown, headers?: Record<string, string>, signal?: AbortSignal}} [o]
- *   query values that are null, false or "" are omitted; a body that is not a string is sent as JSON
+ *   query values that are null, false or "" are omitted; a body that is neither a string nor a file is sent as JSON
  * @returns {Promise<Answer>}
  */
 export async function request(method, path, o = {}) {
@@ -75,9 +75,12 @@ async function send(method, path, o = {}) {
   const headers = new Headers({ Accept: "application/json, application/problem+json, text/plain, text/yaml", ...o.headers });
   if (method !== "GET") headers.set("Idempotency-Key", crypto.getRandomValues(new Uint32Array(4)).join("-")); // one effect, however often it is sent
   if (latest && !headers.has("X-Orrery-Index")) headers.set("X-Orrery-Index", String(latest));
-  /** @type {string | undefined} */
+  /** @type {string | Blob | undefined} */
   let body;
-  if (o.body !== undefined) {
+  if (o.body instanceof Blob) {
+    body = o.body;
+    headers.set("Content-Type", "application/octet-stream");
+  } else if (o.body !== undefined) {
     body = typeof o.body === "string" ? o.body : JSON.stringify(o.body);
     if (!headers.has("Content-Type")) headers.set("Content-Type", typeof o.body === "string" ? "text/plain" : "application/json");
   }

@@ -1,12 +1,12 @@
 // The lists of calendars, of pauses and of resources.
 
-import { resumeButton } from "./actions.js";
+import { pauseButton, pauseText } from "./actions.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
 import { team } from "./navigation.js";
 import { panel } from "./panel.js";
-import { editAddress, empty, executionAddress, jobLink, newAddress, period } from "./parts.js";
-import { pauseIn } from "./phrases.js";
+import { action, editAddress, empty, executionAddress, forWriters, jobLink, newAddress, time } from "./parts.js";
+import { pauseIn, withoutField } from "./phrases.js";
 import { plural } from "./time.js";
 
 /** @typedef {import("../api").NamedView} NamedView */
@@ -21,15 +21,25 @@ const kinds = {
 };
 
 /**
+ * planButton opens the form for a new pause.
+ * @param {string} label
+ * @param {string} style a class
+ */
+export const planButton = (label, style) => action({ label, role: "write", class: style, act: async () => (await import("./calendar/pause.js")).planPause() });
+
+/**
  * definitions lists the definitions of a kind, each with a link to the editor.
  * @param {keyof typeof kinds} kind
  * @param {AbortSignal} signal
  */
 export const definitions = (kind, signal) => panel({
   title: kinds[kind].title, signal, class: "definitions", when: (digest) => digest.cluster || (kind !== "pause" && digest.jobs.length > 0) || (kind === "resource" && (digest.more || digest.executions.length > 0)),
-  tools: () => h("a", { class: "button small", href: newAddress(kind) }, `New ${kind}`),
-  load: (signal) => get(`v1/${kind}s`, { scope: kind !== "resource" && team() }, signal),
-  view: (/** @type {NamedView[]} */ all) => (all.length ? h("ul", { class: "rows stacked" }, all.map(row)) : empty(kinds[kind].none)),
+  tools: () => [
+    kind === "calendar" && action({ label: "Import…", name: "Import holidays", role: "write", class: "small", act: async () => (await import("./calendar/import.js")).importCalendar() }),
+    kind === "pause" ? planButton("New pause", "small") : h("a", { class: "button small", href: newAddress(kind) }, `New ${kind}`),
+  ].map((button) => button && forWriters(button, team() || undefined)),
+  load: (signal) => get(`v1/${kind}s`, { scope: team() }, signal),
+  view: (/** @type {NamedView[]} */ all) => (all.length ? h("ul", { class: "rows stacked" }, all.map(kind === "pause" ? pauseRow : row)) : empty(kinds[kind].none)),
 });
 
 /**
@@ -44,16 +54,40 @@ const some = (lead, links, all) => all > 0 && h("p", null, lead, links.slice(0, 
 const claim = ({ job, execution, amount }) => h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`, amount > 1 && ` (${amount})`);
 
 /** @param {NamedView} view */
-function row({ kind, name, definition, text, warnings, users = [], all_users: all = 0, window, usage, by }) {
+function row({ kind, name, definition, text, warnings, users = [], all_users: all = 0, usage, by }) {
   /** @param {string} user a job, or "pause NAME" */
   const link = (user) => (pauseIn(user) ? h("a", { href: editAddress("pause", pauseIn(user)) }, user) : jobLink(user));
   return h("li", { "data-key": name, "data-row": true },
     h("a", { href: editAddress(kind, name) }, name),
-    kind === "pause" && h("span", { class: "end soft" }, window?.active ? resumeButton(name) : window ? definition.schedule && period(window) : "ended"),
     h("div", { class: "why" },
       definition.description && h("p", null, definition.description),
-      h("p", null, text, by && by !== "anonymous" && ` · by ${by}`),
+      h("p", null, text, author(by)),
       usage && [some("Held by ", usage.holders.map(claim), usage.holders.length), some("Waiting: ", usage.waiting.map(claim), usage.all_waiting)],
-      kind !== "pause" && (some("Used by ", users.map(link), all) || h("p", null, "Not used")),
-      warnings?.map((warning) => h("p", { class: "amber" }, warning))));
+      some("Used by ", users.map(link), all) || h("p", null, "Not used"),
+      warnings?.map(warning)));
 }
+
+/**
+ * pauseRow shows the window of a pause in the zone of the page. The API's text is in the pause's own, so it only
+ * describes how one repeats. That a pause has no end, or has ended, needs no warning: the row says so.
+ * @param {NamedView} view
+ */
+function pauseRow({ name, definition, text, warnings, window, ended, by }) {
+  const { job, whom } = window ?? ended ?? {};
+  const repeats = definition.schedule || !whom; // or it cannot be read
+  return h("li", { "data-key": name, "data-row": true },
+    h("a", { href: editAddress("pause", name) }, name),
+    h("span", { class: "end" }, window && pauseButton(window)),
+    h("div", { class: "why" },
+      h("p", { class: window?.active ? "amber" : null }, window ? pauseText(window) : ["Ended", ended && [" ", time(ended.until, { seconds: false })]],
+        !repeats && [": ", job ? jobLink(job) : whom, author(by)]),
+      repeats && h("p", null, text, author(by)),
+      definition.description && h("p", null, definition.description),
+      window?.until && warnings?.map(warning)));
+}
+
+/** @param {string | undefined} by */
+const author = (by) => by && by !== "anonymous" && ` · by ${by}`;
+
+/** @param {string} text */
+const warning = (text) => h("p", { class: "amber" }, withoutField(text));

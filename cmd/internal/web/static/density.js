@@ -1,7 +1,7 @@
 // A histogram of due times.
 
 import { s } from "./dom.js";
-import { clock, plural, when, zone } from "./time.js";
+import { clock, fields, plural, when, zone } from "./time.js";
 
 /** @typedef {{at: string, count: number, jobs?: string[]}} Bucket */
 
@@ -44,7 +44,7 @@ export function ticks(from, to) {
   const minutes = [1, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1440, 10080];
   const span = to.getTime() - from.getTime();
   const step = 60000 * (minutes.find((m) => span / (m * 60000) <= 8) ?? 10080);
-  const offset = new Date(from).getTimezoneOffset() * 60000;
+  const offset = Math.round((from.getTime() - fields(from, zone.of()).asUTC) / 60000) * 60000;
   /** @type {Date[]} */
   const all = [];
   for (let at = Math.ceil((from.getTime() - offset) / step) * step + offset; at <= to.getTime(); at += step) all.push(new Date(at));

@@ -59,7 +59,7 @@ export function dismiss() {
  * openDialog opens a dialog over the page.
  * @param {string} title
  * @param {(close: (answer?: unknown) => void) => Child} content
- * @param {string} [kind] a class
+ * @param {string} [kind] a class. With "precious", a stray click beside the dialog does not close it
  * @returns {Promise<unknown>} the argument of close; undefined if the dialog was dismissed
  */
 export function openDialog(title, content, kind = "") {
@@ -78,7 +78,7 @@ export function openDialog(title, content, kind = "") {
       dialog.remove();
       answer(given);
     });
-    dialog.addEventListener("click", (event) => event.target === dialog && dialog.close()); // on the backdrop
+    dialog.addEventListener("click", (event) => event.target === dialog && kind !== "precious" && dialog.close()); // on the backdrop
     document.body.append(dialog);
     dialog.showModal();
   });

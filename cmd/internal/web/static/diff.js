@@ -81,9 +81,25 @@ export function fields(before, after, above = "") {
     const [a, b] = [before[name], after[name]];
     const field = above + name;
     if (blank(a) && blank(b) || JSON.stringify(a) === JSON.stringify(b)) return [];
+    if (field.trim() === "pipelines") return fields(byName(a), byName(b), "pipelines.");
+    if (field.trim() === "params" && isMap(a) && isMap(b)) return [...fields(a, b, "params."), ...reordered(a, b)];
     if ((isMap(a) || isMap(b)) && (isMap(a) || blank(a)) && (isMap(b) || blank(b))) return fields(isMap(a) ? a : {}, isMap(b) ? b : {}, `${field}.`);
     return [{ field, before: a, after: b }];
   });
+}
+
+/** @param {unknown} list of things with a name */
+const byName = (list) => Object.fromEntries((Array.isArray(list) ? list : []).map(({ name, ...rest }) => [name, rest]));
+
+/**
+ * reordered reports if the parameters that both versions have are in another order.
+ * @param {Record<string, unknown>} a
+ * @param {Record<string, unknown>} b
+ * @returns {Change[]}
+ */
+function reordered(a, b) {
+  const [before, after] = [a, b].map((params) => Object.keys(params).filter((name) => Object.hasOwn(a, name) && Object.hasOwn(b, name)).join(", "));
+  return before === after ? [] : [{ field: "order of params", before, after }];
 }
 
 /**

@@ -20,6 +20,27 @@ export const labelled = (label, control) => h("label", { class: "field" }, h("sp
 export const choice = (control, label) => h("label", { class: "choice" }, control, label);
 
 /**
+ * segments is a row of radio buttons that are large enough for a thumb. The first is chosen.
+ * @param {string} legend
+ * @param {[value: string, label: string][]} options
+ * @returns {{node: HTMLElement, readonly value: string}}
+ */
+export function segments(legend, options) {
+  const radios = options.map(([value], i) => h("input", { type: "radio", name: legend, value, checked: i === 0 }));
+  return {
+    node: h("fieldset", { class: "field" }, h("legend", null, legend), h("div", { class: "segments" }, radios.map((radio, i) => h("label", null, radio, options[i][1])))),
+    get value() { return radios.find((radio) => radio.checked)?.value ?? ""; },
+  };
+}
+
+/**
+ * mistakes lists errors or, with the class odd, warnings.
+ * @param {readonly Child[]} all
+ * @param {"odd" | ""} [kind]
+ */
+export const mistakes = (all, kind = "") => all.length > 0 && h("ul", { class: `mistakes ${kind}` }, all.map((text) => h("li", null, text)));
+
+/**
  * ask opens a form, which stays open until its action succeeds or the user leaves.
  * @param {string} title
  * @param {Child} content
@@ -37,7 +58,7 @@ export const ask = (title, content, o) => openDialog(title, (close) => {
   /** @param {() => Promise<Child>} request only the answer to the latest is shown */
   async function report(request) {
     const mine = ++asked;
-    const answer = await request().catch((error) => h("ul", { class: "mistakes" }, h("li", null, error.message)));
+    const answer = await request().catch((error) => mistakes(error.message.split("\n")));
     if (mine === asked) show(notes, answer);
   }
   const preview = () => report(async () => form.checkValidity() && o.preview?.());

@@ -1,13 +1,14 @@
 // The frame around all pages: navigation, banners, account, keyboard shortcuts, and reloading after an upgrade.
 
-import { pauseNotice, resumeButton, resumeChanges } from "./actions.js";
-import { openDialog, toast } from "./dialog.js";
+import { account, initAccount, menu } from "./account.js";
+import { pauseNotice, resumeButton, resumeChanges, sharedPauses } from "./actions.js";
+import { openDialog } from "./dialog.js";
 import { h, s, show } from "./dom.js";
 import { find } from "./find.js";
 import { chooseTeam, go, team } from "./navigation.js";
 import { action } from "./parts.js";
-import { cluster, loadOverview, logout, may, me, others, watch } from "./state.js";
-import { clock, plural, zone } from "./time.js";
+import { cluster, loadOverview, may, me, others, watch } from "./state.js";
+import { clock, plural, zone, zoneName } from "./time.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -18,11 +19,13 @@ const parts = /** @type {[string, string, string, string][]} */ ([
   ["calendar", "Calendar", "#/calendar", "M4 6h16v14H4zM4 10h16M9 3v4M15 3v4"],
   ["rehearse", "Rehearse", "#/rehearse", "M12 3a9 9 0 1 0 9 9M12 7v5l3 2M16 3l5 1-2 4"],
   ["cluster", "Cluster", "#/cluster", "M12 4v6M12 10l-6 8M12 10l6 8M12 4h.01M6 18h.01M18 18h.01"],
+  ["access", "Access", "#/teams", "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3"],
 ]);
 
 const banners = h("div", { class: "banners" });
 const nav = h("nav", { "aria-label": "Pages" });
 const tools = h("div", { class: "tools" });
+const zoneLine = h("div", { class: "zone-line" });
 
 /** main holds the open page. */
 export const main = h("main", { id: "main", tabindex: -1 });
@@ -33,7 +36,7 @@ export const main = h("main", { id: "main", tabindex: -1 });
  */
 export function mark(open) {
   const o = cluster.overview;
-  const troubles = o ? o.all_failed_jobs + (o.all_unplaced_jobs ?? o.unplaced_jobs?.length ?? 0) + o.stuck.length + others(o).length : 0;
+  const troubles = o ? (o.all_attention ?? 0) + others(o).length : 0;
   show(nav, parts.map(([part, name, address, path]) => h("a", { href: address, "aria-current": part === open ? "page" : null },
     s("svg", { viewBox: "0 0 24 24", width: 20, height: 20, "aria-hidden": "true" }, s("path", { d: path })),
     h("span", null, name),
@@ -49,13 +52,17 @@ export function initFrame(redraw) {
     h("header", { class: "top" },
       h("button", { class: "skip", onclick: () => main.focus() }, "Skip to the content"),
       h("a", { class: "home", href: "#/", "aria-label": "Orrery: now" }, h("img", { src: `icon.svg?v=${version}`, alt: "", width: 24, height: 24 }), h("b", null, "Orrery")),
-      nav, h("button", { class: "finder", onclick: find, "aria-label": "Find a job, an execution or a page" }, h("span", null, "Find"), h("kbd", null, "/")), tools),
-    h("div", { class: "progress", "aria-hidden": "true" }), banners, main);
+      nav, h("button", { class: "finder", onclick: find, "aria-label": "Find a job, a booking, a page and more" }, h("span", null, "Find"), h("kbd", null, "/")), tools),
+    menu, h("div", { class: "progress", "aria-hidden": "true" }), banners, zoneLine, main);
+  initAccount();
   applyTheme();
-  watch(() => {
+  const draw = () => {
     drawBanners();
-    drawTools(redraw);
-  });
+    drawZone(redraw);
+    drawTools();
+  };
+  watch(draw);
+  zone.watch(draw);
 }
 
 function drawBanners() {
@@ -70,7 +77,7 @@ function drawBanners() {
   if (overview?.schedule_paused) {
     all.push(h("p", { class: "banner amber" }, h("b", null, "The schedule is paused. "), "Jobs do not start when they are due. ", resumeButton("")));
   }
-  const [widest, ...more] = overview?.pauses ?? [];
+  const [widest, ...more] = sharedPauses();
   if (widest) all.push(h("p", { class: "banner amber" }, pauseNotice(widest), " ", more.length > 0 && h("a", { href: "#/calendar" }, plural(more.length, "more pause"))));
   if (overview?.writes_paused) {
     all.push(h("p", { class: "banner amber" }, h("b", null, "Jobs cannot be changed. "), "Changes are paused. ",
@@ -80,15 +87,24 @@ function drawBanners() {
 }
 
 /**
- * drawTools draws the right end of the frame. The choice of team takes the place of the preferences, which move to the menu.
+ * drawZone names the zone of the page's times, and lets the reader choose another.
  * @param {() => void} redraw
  */
-function drawTools(redraw) {
+function drawZone(redraw) {
+  const names = { local: `Yours: ${zoneName(zone.local)}`, UTC: "UTC", job: "The job’s, on the page of a job" };
+  show(zoneLine, me.name && h("label", null, "Times in ", h("b", null, zoneName(zone.of())), h("select", {
+    "aria-label": "Time zone for display", value: zone.choice,
+    onchange: (/** @type {any} */ event) => {
+      zone.choice = event.target.value;
+      redraw();
+    },
+  }, Object.entries(names).map(([value, text]) => h("option", { value, selected: value === zone.choice }, text)))));
+}
+
+/** drawTools draws the right end of the frame. The choice of team takes the place of the theme's button, which moves to the menu. */
+function drawTools() {
   const choice = teamChoice();
-  show(tools, choice || preferences(redraw),
-    me.tokens && me.name && h("details", { class: "me" }, h("summary", { title: "Your account" }, me.name),
-      h("div", { class: "menu" }, h("p", null, h("b", null, me.name), ", connected to ", me.member), h("ul", { class: "rows" }, me.roles.map(describeRole)),
-        h("div", { class: "tools" }, me.way !== "proxy" && h("button", { onclick: () => logout().then(() => location.reload(), (error) => toast(error.message, "bad")) }, "Log out"), choice && preferences(redraw)))));
+  show(tools, choice || themeButton(), account(choice && themeButton()));
 }
 
 /** teamChoice selects a scope, if the user sees more than one part of the cluster. */
@@ -100,22 +116,8 @@ function teamChoice() {
   }, ["", ...teams].map((value) => h("option", { value, selected: value === team() }, value || "All teams")));
 }
 
-/** @param {() => void} redraw */
-const preferences = (redraw) => [
-  h("select", {
-    "aria-label": "Time zone for display", title: "Time zone for display", value: zone.choice,
-    onchange: (/** @type {Event} */ event) => {
-      zone.choice = /** @type {any} */ (event.target).value;
-      redraw();
-    },
-  }, [["local", "Local time"], ["UTC", "UTC"], ["job", "The job’s zone"]].map(([value, text]) => h("option", { value, selected: value === zone.choice }, text))),
-  h("button", { class: "plain", onclick: toggleTheme, "aria-label": "Light or dark theme", title: "Light or dark theme" },
-    s("svg", { viewBox: "0 0 24 24", width: 18, height: 18, "aria-hidden": "true" }, s("path", { d: "M12 3a9 9 0 1 0 9 9 7 7 0 0 1-9-9z" }))),
-];
-
-/** @param {typeof me.roles[0]} grant */
-const describeRole = ({ scope, role, group }) => h("li", null, h("span", null, h("b", null, role), ` in ${scope === "*" ? "the whole cluster" : scope}`),
-  group && h("span", { class: "end soft", title: "What gives you this role" }, group === "*" ? "everyone" : group));
+const themeButton = () => h("button", { class: "plain", onclick: toggleTheme, "aria-label": "Light or dark theme", title: "Light or dark theme" },
+  s("svg", { viewBox: "0 0 24 24", width: 18, height: 18, "aria-hidden": "true" }, s("path", { d: "M12 3a9 9 0 1 0 9 9 7 7 0 0 1-9-9z" })));
 
 const theme = "orrery.theme";
 
@@ -134,13 +136,13 @@ function toggleTheme() {
 export const help = () => openDialog("Keys", (close) => [
   h("h2", null, "Keys"),
   h("dl", { class: "keys" }, [
-    ["/", "find a job, an execution or a page"], ["g n", "now"], ["g j", "jobs"], ["g e", "executions"], ["g a", "calendar"], ["g r", "rehearse a day"], ["g c", "cluster"],
-    ["j  k", "next row, previous row"], ["Enter", "open it"], ["x", "select it"], ["Esc", "close the dialog"], ["?", "this list"],
+    ["/", "find a job, a booking, a page and more"], ["g n", "now"], ["g j", "jobs"], ["g e", "executions"], ["g a", "calendar"], ["g r", "rehearse a day"], ["g c", "cluster"], ["g t", "teams, secrets and tokens"],
+    ["j  k", "next row, previous row"], ["Enter", "open it"], ["x", "select it"], ["Esc", "close the dialog or the menu"], ["?", "this list"],
   ].map(([keys, does]) => h("div", null, h("dt", null, keys.split(/ +/).map((key, i) => [i > 0 && " ", h("kbd", null, key)])), h("dd", null, does)))),
   h("footer", null, h("button", { onclick: () => close(), autofocus: true }, "Close")),
 ]);
 
-const places = /** @type {Record<string, string>} */ ({ n: "#/", j: "#/jobs", e: "#/executions", a: "#/calendar", r: "#/rehearse", c: "#/cluster" });
+const places = /** @type {Record<string, string>} */ ({ n: "#/", j: "#/jobs", e: "#/executions", a: "#/calendar", r: "#/rehearse", c: "#/cluster", t: "#/teams" });
 
 /** soon is how long g waits for its second letter, in milliseconds. */
 const soon = 1200;

@@ -32,6 +32,11 @@ const routes = /** @type {[string, string, () => Promise<Module>][]} */ ([
   ["cluster", "cluster", () => import("./pages/cluster.js")],
   ["cluster/new", "cluster", () => import("./pages/edit.js")],
   ["resources/:resource/edit", "cluster", () => import("./pages/edit.js")],
+  ["teams", "access", () => import("./pages/teams.js")],
+  ["teams/new", "access", () => import("./pages/edit.js")],
+  ["scopes/:scope/edit", "access", () => import("./pages/edit.js")],
+  ["secrets", "access", () => import("./pages/secrets.js")],
+  ["tokens", "access", () => import("./pages/tokens.js")],
 ]);
 
 /**

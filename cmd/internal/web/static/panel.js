@@ -2,7 +2,7 @@
 
 import { h, show } from "./dom.js";
 import { subscribe } from "./live.js";
-import { clock } from "./time.js";
+import { clock, zone } from "./time.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -90,6 +90,7 @@ export function panel(o) {
     asked?.abort();
     clearTimeout(retry);
   });
+  zone.watch(redraw, o.signal);
   const concerns = o.when;
   if (concerns) {
     subscribe((digest) => {

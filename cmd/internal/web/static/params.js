@@ -6,7 +6,7 @@ import { labelled } from "./form.js";
 /** @typedef {import("../api").Param} Param */
 
 /**
- * paramFields makes a field for each parameter.
+ * paramFields makes a field for each parameter, in the order of the definition.
  * @param {import("../api").Job} job
  * @param {readonly import("../api").Value[]} [former] values to fill in; secret ones must be typed again
  */
@@ -17,10 +17,18 @@ export function paramFields({ params }, former = []) {
     return { name, preset, about: param.about, field: control(param, value, { "aria-label": name, required: preset === null, autofocus: preset === null && !value }) };
   });
   return {
-    node: fields.length > 0 && h("div", { class: "params" }, fields.map(({ name, about, field }) => labelled([h("code", null, name), about && ` ${about}`], field))),
+    node: fields.length > 0 && h("div", { class: "params" }, fields.map(({ name, preset, about, field }) => labelled([h("code", null, name), about && ` ${about}`, preset === null && h("span", { class: "required" }, "required")], field))),
     /** values are those that differ from their defaults; undefined for a job without parameters. */
-    values: () => (fields.length ? Object.fromEntries(fields.filter(({ preset, field }) => field.value !== preset).map(({ name, field }) => [name, field.value])) : undefined),
+    values: () => (fields.length ? Object.fromEntries(fields.filter(({ preset, field }) => field.value !== preset).map(({ name, field }) => [name, valueOf(field)])) : undefined),
   };
+}
+
+/**
+ * valueOf writes a number as JSON does. Browsers also accept 0042 and .5.
+ * @param {{type: string, value: string}} field
+ */
+function valueOf({ type, value }) {
+  return type === "number" ? value.replace(/^(-?)0*(?=[\d.])(\d?)/, (_, sign, digit) => sign + (digit || "0")) : value;
 }
 
 /**

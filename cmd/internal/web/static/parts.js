@@ -3,7 +3,7 @@
 import { toast } from "./dialog.js";
 import { escaped, h, s } from "./dom.js";
 import { isWithheld, pieces, reasonParts } from "./phrases.js";
-import { hindrance, identified, me } from "./state.js";
+import { hindrance, identified, may, me } from "./state.js";
 import { ago, digits, full, instant, lasted, span, until, when, zone } from "./time.js";
 
 /** @param {{state: string}} execution */
@@ -16,6 +16,9 @@ export const isBad = ({ state }) => state === "failed" || state === "lost";
 export const causes = /** @type {Record<string, string>} */ ({
   scheduled: "scheduled", catch_up: "caught up", manual: "by hand", chain: "after another job", backfill: "backfill", boot: "start of its member", booking: "booked", repair: "repair", ping: "elsewhere, not due",
 });
+
+/** causeChoices are the causes in a filter. Webhooks, files and messages make bookings too. */
+export const causeChoices = Object.entries({ ...causes, booking: "booked or triggered" });
 
 /**
  * took is how long the latest attempt ran, in seconds; until now, if it runs.
@@ -136,6 +139,12 @@ function caption(run) {
 export const scopeOf = (job) => job.scope || job.metadata?.["orrery/scope"] || "";
 
 /**
+ * scopeName names the scope of a role.
+ * @param {string} scope
+ */
+export const scopeName = (scope) => (scope === "*" ? "the whole cluster" : scope);
+
+/**
  * notStartable says why Orrery cannot start a job; "" if it can.
  * @param {import("../api").Job} job
  */
@@ -165,7 +174,7 @@ export const executionAddress = (job, id) => jobAddress(job, `/executions/${enco
 export const editAddress = (kind, name) => `#/${kind}s/${encodeURIComponent(name)}/edit`;
 
 /** sections names the page that lists each kind of definition. */
-export const sections = /** @type {Record<string, string>} */ ({ job: "jobs", calendar: "calendar", pause: "calendar", resource: "cluster" });
+export const sections = /** @type {Record<string, string>} */ ({ job: "jobs", calendar: "calendar", pause: "calendar", resource: "cluster", scope: "teams" });
 
 /**
  * newAddress is the editor's page for a new definition.
@@ -198,14 +207,20 @@ export const period = ({ active, from, until }) => [
 /**
  * time renders an instant, with the details in a tooltip.
  * @param {string | Date | null | undefined} at
- * @param {{zone?: string, ago?: boolean, none?: string, seconds?: boolean}} [o] zone: the job's; ago: show a relative time that stays current
+ * @param {{zone?: string, ago?: boolean, none?: string, seconds?: boolean}} [o] zone: the job's, which the tooltip adds; ago: show a relative time that stays current
  */
 export function time(at, o = {}) {
   const read = instant(at);
   if (!read) return h("span", { class: "soft" }, o.none ?? "–");
-  const inZone = zone.of(o.zone);
-  return h("time", { datetime: read.toISOString(), title: full(read, inZone), "data-ago": o.ago }, o.ago ? ago(read) : when(read, inZone, o.seconds));
+  return h("time", { datetime: read.toISOString(), title: tooltip(read, o.zone), "data-ago": o.ago }, o.ago ? ago(read) : when(read, zone.of(), o.seconds));
 }
+
+/**
+ * tooltip is an instant in the zone of the page, and in that of its job if that is another.
+ * @param {Date} at
+ * @param {string} [ofJob]
+ */
+const tooltip = (at, ofJob) => (ofJob && ofJob !== zone.of() ? `${full(at)}\n${full(at, ofJob)}` : full(at));
 
 /**
  * dueIn counts down to a due time, unless no job can start.
@@ -214,7 +229,7 @@ export function time(at, o = {}) {
  */
 export function dueIn(at, inZone) {
   const read = instant(at);
-  return read ? h("time", { datetime: read.toISOString(), title: full(read, zone.of(inZone)), "data-ago": "due" }, until(read)) : time(null);
+  return read ? h("time", { datetime: read.toISOString(), title: tooltip(read, inZone), "data-ago": "due" }, until(read)) : time(null);
 }
 
 /**
@@ -235,6 +250,12 @@ export function linked(text) {
   }
   return [parts, text.slice(end)];
 }
+
+/**
+ * inOneLine is a description as plain text, with links reduced to their labels.
+ * @param {string} [text]
+ */
+export const inOneLine = (text = "") => text.replace(/\[([^[\]]+)\]\(https?:\S+\)/g, "$1").replace(/\s+/g, " ");
 
 /**
  * streak says since when and how often a job has failed in a row: "since 02:10, 5 in a row".
@@ -295,6 +316,20 @@ export function action(o) {
 }
 
 /**
+ * forWriters hides a way into the editor, or another control, from those who may not write.
+ * @template {HTMLElement} E
+ * @param {E} node
+ * @param {string} [scope] as for may
+ * @returns {E}
+ */
+export function forWriters(node, scope) {
+  const check = () => { node.hidden = !may("write", scope); };
+  check();
+  if (!me.known) identified.then(check);
+  return node;
+}
+
+/**
  * undoable reports a change and offers to undo it. The offer stays, also on other pages, until it is
  * closed or the next change replaces it.
  * @param {Child} text what was done, as a sentence
@@ -327,7 +362,7 @@ export async function copy(text) {
     await navigator.clipboard.writeText(text);
   } else { // browsers offer it only over TLS and on the machine itself
     const field = h("textarea", { value: text });
-    document.body.append(field);
+    (document.querySelector("dialog[open]") ?? document.body).append(field); // behind a dialog, nothing can be selected
     field.select();
     const done = document.execCommand("copy");
     field.remove();

@@ -13,13 +13,6 @@ export function reasonParts(reason) {
 }
 
 /**
- * withoutUnplaced is why an execution is stuck, without the code unplaced if words explain it.
- * Written in internal/execution as "unplaced"
- * @param {string} why
- */
-export const withoutUnplaced = (why) => why.replace("unplaced: ", "");
-
-/**
  * pieces splits an explanation into plain text, instants and the executions that it names.
  * Written in cmd/internal/service/explain as "2006-01-02 15:04:05Z"
  * Written in cmd/internal/service/explain as " of execution %d"
@@ -88,3 +81,38 @@ export const pauseIn = (user) => (user.startsWith("pause ") ? user.slice("pause 
  * @param {string} name
  */
 export const isWithheld = (name) => name.includes(" ");
+
+/**
+ * notePieces splits a note on a due time around the time that it names, which is in the job's zone.
+ * Written in cmd/internal/service/agenda as "paused until "
+ * Written in cmd/internal/service/agenda as "must start by "
+ * Written in cmd/internal/service/agenda as "Mon 2006-01-02 15:04"
+ * @param {string} note
+ * @returns {{before: string, date?: string, time?: string, after?: string}} without a date, it is that of the due time
+ */
+export function notePieces(note) {
+  const [, before = note, date, time, after] = /^(paused until |must start by )(?:\w{3} (\d{4}-\d\d-\d\d) )?(\d\d:\d\d)(.*)/.exec(note) ?? [];
+  return { before, date, time, after };
+}
+
+/**
+ * withoutField is a warning without the field that it begins with, for readers who do not see the definition.
+ * Written in internal/pause as "for: each window"
+ * Written in internal/schedule as "dates: the calendar is empty"
+ * @param {string} warning
+ */
+export const withoutField = (warning) => warning.replace(/^(for|dates|pause): /, "");
+
+/**
+ * isAboutNoEnd reports whether a warning says that a pause has no end.
+ * Written in internal/pause as "until: missing: "
+ * @param {string} warning
+ */
+export const isAboutNoEnd = (warning) => warning.startsWith("until: missing: ");
+
+/**
+ * isRedacted reports whether the API has hidden a part of a text.
+ * Written in internal/option as "[redacted]"
+ * @param {string} text
+ */
+export const isRedacted = (text) => text.includes("[redacted]");

@@ -3,7 +3,7 @@
 import { get, pathOf, post } from "./api.js";
 import { toast } from "./dialog.js";
 import { h } from "./dom.js";
-import { ask, choice } from "./form.js";
+import { ask, choice, mistakes } from "./form.js";
 import { jobTable, time } from "./parts.js";
 import { loadOverview } from "./state.js";
 import { digits, plural } from "./time.js";
@@ -11,13 +11,25 @@ import { digits, plural } from "./time.js";
 /** @typedef {import("../api").Held} Held */
 
 /**
- * heldRuns lists the due times in a pause by job, and warns of those that are too old to run.
+ * heldJobs lists the due times in a pause by job.
  * @param {Held} held
  */
-export const heldRuns = (held) => [
-  jobTable(["Job", "First due", "Due", "Runs"], held.jobs.map((one) => [one.job, time(one.first), digits(one.due), digits(one.runs)]), held.all_jobs),
-  held.lost > 0 && h("ul", { class: "mistakes odd" }, h("li", null, `${plural(held.lost, "due time")} will be skipped for being older than misfire_window.`)),
-];
+export const heldJobs = (held) => jobTable(["Job", "First due", "Due", "Runs"], held.jobs.map((one) => [one.job, time(one.first), digits(one.due), one.paused_by ? `held by ${one.paused_by}` : digits(one.runs)]), held.all_jobs);
+
+/**
+ * heldWarnings names the due times in a pause that will not run at its end: those that are too old, and those that another pause holds.
+ * @param {Held} held
+ */
+export const heldWarnings = ({ lost, still_held: still, schedule_paused: all }) => mistakes([
+  still && `${all ? "The pause of the whole schedule" : "Another pause"} still holds ${plural(still, "due time")}. What runs of them is decided when that ends.`,
+  lost && `${plural(lost, "due time")} will be skipped for being older than misfire_window.`,
+].filter(Boolean), "odd");
+
+/**
+ * heldRuns is both.
+ * @param {Held} held
+ */
+export const heldRuns = (held) => [heldJobs(held), heldWarnings(held)];
 
 /**
  * resume shows what was missed, asks whether it runs, and ends the pause's current window.

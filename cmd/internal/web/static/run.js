@@ -7,7 +7,8 @@ import { ask, labelled } from "./form.js";
 import { zoneOf } from "./job/due.js";
 import { subscribe } from "./live.js";
 import { paramFields } from "./params.js";
-import { action, executionAddress, isBad, isOpen, reasonText, time } from "./parts.js";
+import { action, executionAddress, isBad, isOpen, linked, reasonText, time } from "./parts.js";
+import { isRedacted } from "./phrases.js";
 import { plural } from "./time.js";
 
 /** @typedef {import("../api").Execution} Execution */
@@ -23,11 +24,13 @@ const named = 5;
  * @returns {Promise<string>} the execution; "" if none was started, or the answer does not name it
  */
 export async function askToRun(name, again) {
-  /** @type {[Job & {running: number}, Execution[]]} */
-  const [job, [former]] = await Promise.all([
-    get(jobPath(name), { fields: "command,running,disabled,dependent_jobs,params,schedule,timezone" }),
+  /** @type {[Job & {running: number}, Execution[], import("../api").Attention[]]} */
+  const [job, [former], attention] = await Promise.all([
+    get(jobPath(name), { fields: "description,command,running,disabled,dependent_jobs,params,schedule,timezone" }),
     again ? get(`v1/executions/${again}`, { output_size_limit: 1 }).catch(() => []) : [], // it may be gone
+    get("v1/attention", { job: name }).catch(() => []), // an older release does not know it
   ]);
+  const stopped = attention.find((a) => a.cure.action === "retry" && a.cure.job === name && a.joins);
   const after = job.dependent_jobs ?? [];
   const params = paramFields(job, former?.values);
   const date = h("input", { type: "date", value: former?.date ?? "" });
@@ -35,10 +38,12 @@ export async function askToRun(name, again) {
   const key = h("input", { autocomplete: "off", spellcheck: "false" });
   const booked = () => Boolean(at.value || key.value);
   const id = await ask(`Run ${name} now?`, [
-    job.command && h("p", null, h("code", { class: "command" }, job.command)),
+    job.description ? h("p", { class: "purpose" }, linked(job.description)) : job.command && !isRedacted(job.command) && h("p", null, h("code", { class: "command" }, job.command)),
     job.running > 0 && h("p", null, h("b", null, "It is already running.")),
     job.disabled && h("p", null, "It is disabled, and stays so."),
-    after.length > 0 && h("p", null, "Jobs that may run after it: ", after.slice(0, named).join(", "), after.length > named && ` and ${plural(after.length - named, "other")}`, "."),
+    stopped && h("p", { class: "amber", role: "note" }, h("b", null, `This will not start ${stopped.joins?.join(", ")}. `), "A new run begins a chain of its own. To continue the one that has stopped, retry ",
+      h("a", { href: executionAddress(name, stopped.cure.execution ?? ""), onclick: (/** @type {Event} */ event) => /** @type {Element} */ (event.target).closest("dialog")?.close() }, `execution ${stopped.cure.execution}`), "."),
+    !stopped && after.length > 0 && h("p", null, "Jobs that may run after it: ", after.slice(0, named).join(", "), after.length > named && ` and ${plural(after.length - named, "other")}`, "."),
     params.node,
     h("details", { open: Boolean(date.value), oninput: () => { date.disabled = booked(); } }, h("summary", null, "For another date, or later"),
       h("div", { class: "bar" }, labelled("For the date", date), labelled(`Start at, in ${zoneOf(job)}`, at), labelled("Key, to run only once", key))),
@@ -79,7 +84,7 @@ async function book(job, values, query) {
  * @param {string} job
  * @param {string} id
  */
-function follow(job, id) {
+export function follow(job, id) {
   const link = () => h("a", { href: executionAddress(job, id) }, `${job} ${id}`);
   const cancel = () => action({ label: "Cancel", name: `Cancel ${job} ${id}`, role: "run", class: "small", act: () => post(jobPath(job, `/executions/${id}/cancel`)) });
   const message = toast(["Started ", link(), "."], "good", { key: `run ${job}`, stays: true, button: cancel() });

@@ -10,7 +10,7 @@ import { schedule, zone } from "./time.js";
 
 const ranks = ["read", "run", "write", "admin"];
 
-const nobody = { name: "", way: "", roles: /** @type {{scope: string, role: string, group?: string}[]} */ ([]), scopes: /** @type {string[]} */ ([]) };
+const nobody = { name: "", way: "", logout_url: "", roles: /** @type {{scope: string, role: string, group?: string}[]} */ ([]), scopes: /** @type {string[]} */ ([]) };
 
 /** me is the user, with their roles and the scopes that they can choose. Without a session, name is "". known is false until the API was asked. */
 export const me = { ...nobody, tokens: false, member: "", known: false };
@@ -106,11 +106,10 @@ export function hindrance(role, scope = subject.scope ?? (team() || undefined)) 
 }
 
 /**
- * others are the problems that concern neither jobs nor pauses, which have their own places on the page.
- * A leader of an older release names no kinds, so all of its problems count.
+ * others are the problems that are not about jobs which need attention: those have their own place on the page.
  * @param {Overview} o
  */
-export const others = (o) => o.problems.filter((_, i) => !["job", "pause"].includes(o.problem_kinds?.[i] ?? ""));
+export const others = (o) => (o.attention ? o.other_problems ?? [] : o.problems);
 
 /** @param {Overview} o */
 const pausesOf = (o) => o.pauses?.map((window) => window.pause).join() ?? "";

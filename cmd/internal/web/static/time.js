@@ -1,11 +1,18 @@
 // Formats instants and durations, and computes days and hours in a time zone, where a day may have 23 or 25 hours.
 
-/** The zone in which times are shown: "local", "UTC", or "job" for that of the job they belong to. */
+/** setting holds the reader's choice of a zone: "local", "UTC", or "job" for that of the job which a page is about. */
 const setting = "orrery.zone";
 
 /** local is looked up once, as lists of jobs have thousands of times, and late: the first use of Intl is slow. */
 let local = "";
 
+/** @type {string | undefined} */
+let ofJob;
+
+/** @type {Set<() => void>} */
+const watchers = new Set();
+
+/** zone decides in which zone times are shown. A page has one, which the frame names. */
 export const zone = {
   /** @returns {"local" | "UTC" | "job"} */
   get choice() {
@@ -14,22 +21,43 @@ export const zone = {
   },
   set choice(to) {
     localStorage.setItem(setting, to);
+    for (const fn of [...watchers]) fn();
+  },
+  /** local is the browser's zone; UTC if it knows none. */
+  get local() {
+    return (local ||= (Intl.DateTimeFormat().resolvedOptions().timeZone || "UTC").replace("Etc/Unknown", "UTC"));
   },
   /** cluster is the zone of jobs that name none. */
   cluster: "UTC",
-  /** @type {string | undefined} job is the zone of the job that the open page is about, if any. */
-  job: undefined,
+  /** job is the zone of the job that the open page is about, if any. */
+  get job() {
+    return ofJob;
+  },
+  set job(to) {
+    const changes = to !== ofJob && this.choice === "job";
+    ofJob = to;
+    if (changes) for (const fn of [...watchers]) fn();
+  },
   /**
-   * of is the name of the zone in which to show times.
-   * @param {string} [job] the zone of the job that they belong to; empty: the cluster's; absent: that of the page's job
+   * watch calls fn whenever the zone of the open page may have changed.
+   * @param {() => void} fn
+   * @param {AbortSignal} [signal]
    */
-  of(job) {
-    job ??= this.job;
-    if (this.choice === "UTC") return "UTC";
-    if (this.choice === "job" && job !== undefined) return job || this.cluster;
-    return (local ||= Intl.DateTimeFormat().resolvedOptions().timeZone);
+  watch(fn, signal) {
+    watchers.add(fn);
+    signal?.addEventListener("abort", () => watchers.delete(fn));
+  },
+  /** of returns the name of the zone of the open page. */
+  of() {
+    return this.choice === "UTC" ? "UTC" : (this.choice === "job" && this.job) || this.local;
   },
 };
+
+/**
+ * zoneName is a zone as people write it: America/New York.
+ * @param {string} name
+ */
+export const zoneName = (name) => name.replaceAll("_", " ");
 
 /** @type {Map<string, Intl.DateTimeFormat>} */
 const formats = new Map();
@@ -97,7 +125,7 @@ export function when(at, inZone = zone.of(), seconds = true) {
  * @param {Date} at
  * @param {string} [inZone]
  */
-export const full = (at, inZone = zone.of()) => `${day(at, inZone)} ${format(inZone, { year: "numeric" }).format(at)} ${clock(at, inZone)} ${inZone.replaceAll("_", " ")}`;
+export const full = (at, inZone = zone.of()) => `${format(inZone, { weekday: "short", day: "numeric", month: "short", year: "numeric" }).format(at).replace(",", "")} ${clock(at, inZone)} ${zoneName(inZone)}`;
 
 /**
  * span is a duration in its two largest units: 340 ms, 12.3 s, 4 min 5 s, 2 h 10 min, 3 d 4 h.
@@ -203,16 +231,36 @@ export function fields(at, zone) {
 }
 
 /**
+ * wallClock is what a clock in a zone shows at an instant, as a datetime-local input has it: 2026-12-21T03:00.
+ * @param {Date | number} at
+ * @param {string} zone
+ */
+export const wallClock = (at, zone) => new Date(fields(at, zone).asUTC).toISOString().slice(0, 16);
+
+/**
+ * instantOf is the inverse of wallClock. A time that DST repeats is its first occurrence, and one that it skips is
+ * later by the length of the gap.
+ * @param {string} text
+ * @param {string} zone
+ */
+export function instantOf(text, zone) {
+  const shown = Date.parse(`${text}Z`);
+  const [early, late] = [shown - 24 * hour, shown + 24 * hour].map((near) => shown - (fields(near, zone).asUTC - near)); // by the offsets before and after
+  return new Date(fields(early, zone).asUTC !== shown && fields(late, zone).asUTC === shown ? late : early);
+}
+
+/**
  * midnight is when a day begins.
  * @param {string} date 2026-12-21
  * @param {string} zone
  */
-export function midnight(date, zone) {
-  const shown = Date.parse(`${date}T00:00:00Z`);
-  let at = shown;
-  for (let i = 0; i < 2; i++) at = shown - (fields(at, zone).asUTC - at); // the second time with the offset that holds there
-  return new Date(at);
-}
+export const midnight = (date, zone) => instantOf(`${date}T00:00`, zone);
+
+/**
+ * dateName is day for a date, which has no zone.
+ * @param {string} date 2026-12-21
+ */
+export const dateName = (date) => day(new Date(date), "UTC");
 
 /**
  * addDays adds days to a date.

@@ -7,10 +7,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/teambition/rrule-go"
 
 	"github.com/orrery-scheduler/orrery"
 )
@@ -38,7 +39,7 @@ func joinCharacters(data []byte) []byte {
 // event is a VEVENT.
 type event struct {
 	line   int
-	values map[string]string // by property; those of EXDATE and RDATE are joined by commas
+	values map[string]string // by property; those of EXDATE, RDATE and CATEGORIES are joined by commas
 }
 
 func (r *reader) readICalendar(text string) error {
@@ -65,23 +66,26 @@ func (r *reader) readICalendar(text string) error {
 				events = append(events, event{line, map[string]string{}})
 			}
 		case name == "END" && (inner == "" || !strings.EqualFold(value, inner)):
-			return r.errorf(line, "END:%s does not match the last BEGIN", oneLine(value))
+			return errorAt(line, "END:%s does not match the last BEGIN", oneLine(value))
 		case name == "END":
 			open = open[:len(open)-1]
 		case inner == "VCALENDAR":
 			head[name] = value
 		case inner == "VEVENT" && (name == "EXDATE" || name == "RDATE"):
 			events[len(events)-1].values[name] += value + ","
+		case inner == "VEVENT" && name == "CATEGORIES":
+			values := events[len(events)-1].values
+			values[name] = oneLine(strings.TrimPrefix(values[name]+","+unescaper.Replace(value), ","))
 		case inner == "VEVENT":
 			events[len(events)-1].values[name] = unescaper.Replace(value)
 		}
 	}
 	if len(open) > 0 {
-		return r.errorf(len(lines), "the file is cut off: expected END:%s", oneLine(open[len(open)-1]))
+		return errorAt(len(lines), "the file is cut off: expected END:%s", oneLine(open[len(open)-1]))
 	}
 	r.title = cmp.Or(r.title, oneLine(unescaper.Replace(head["X-WR-CALNAME"])))
 	zone, _ := orrery.LoadZone(head["X-WR-TIMEZONE"]) // without it, times in UTC are read as they are
-	replaced := map[string]string{}
+	replaced, usual := map[string]string{}, usageOf(events)
 	for _, e := range events {
 		if id := e.values["RECURRENCE-ID"]; id != "" {
 			replaced[e.values["UID"]] += id + ","
@@ -91,25 +95,23 @@ func (r *reader) readICalendar(text string) error {
 		if e.values["RECURRENCE-ID"] == "" {
 			e.values["EXDATE"] += replaced[e.values["UID"]]
 		}
-		if err := r.addEvent(e, cmp.Or(zone, time.UTC)); err != nil {
+		if err := r.addEvent(e, usual, cmp.Or(zone, time.UTC)); err != nil {
 			r.note(e.line, e.values["SUMMARY"], "is left out: %v", err)
+		}
+		if r.work > maxWork {
+			return errorAt(e.line, "the rules up to here repeat too often, or never: export fewer events, or leave some out with %s", r.option("except"))
 		}
 	}
 	return nil
 }
 
-// observance matches how Google describes days such as Mother's Day, in any language: with a hint how to hide them.
-var observance = regexp.MustCompile(`^Observance$|^.*\n.*Google.* > `)
-
-func (r *reader) addEvent(e event, zone *time.Location) error {
+func (r *reader) addEvent(e event, usual usage, zone *time.Location) error {
 	label := e.values["SUMMARY"]
-	switch {
-	case strings.EqualFold(e.values["STATUS"], "CANCELLED"):
+	if strings.EqualFold(e.values["STATUS"], "CANCELLED") || !r.keeps(e.line, label, e.values["CATEGORIES"], e.objection(usual)) {
 		return nil
-	case observance.MatchString(e.values["DESCRIPTION"]):
-		return errors.New("it is an observance, not a day off")
-	case strings.HasPrefix(e.values["DESCRIPTION"], "Public holiday in "):
-		r.note(e.line, label, "is kept, but may not apply to you: %s", oneLine(e.values["DESCRIPTION"]))
+	}
+	if doubt := e.doubt(usual, r.Options); doubt != "" {
+		r.note(e.line, label, "is kept, but may not apply to you: %s", oneLine(doubt))
 	}
 	first, last, err := e.span(zone)
 	except, errExcept := e.dates("EXDATE", zone)
@@ -123,38 +125,74 @@ func (r *reader) addEvent(e event, zone *time.Location) error {
 		if err != nil {
 			return err
 		}
-		endless := rule.count == 0 && rule.until == 0
-		switch {
-		case !endless || rule.interval > 1 || len(except)+len(more) > 0:
-		case first == last:
-			r.add(rule.dates, label)
-			return nil
-		case rule.dates == yearly(first) && last-first < 365:
-			r.add(rule.dates+".."+yearly(last), label)
+		if entry := r.repeating(rule, last); entry != "" && len(except)+len(more) == 0 {
+			r.add(entry, label)
 			return nil
 		}
-		if endless {
-			rule.until = slices.Max(append(except, first)) + listedYears*365
-			r.note(e.line, label, "is listed until %s: a calendar cannot express its rule", rule.until)
-		}
-		starts = rule.expand(first)
+		starts = r.list(rule, e, slices.Max(append(except, first, r.Today)))
 	}
+	slices.Sort(except)
 	for _, start := range append(starts, more...) {
-		dates := start.String()
-		if last > first {
-			dates += ".." + (start + last - first).String()
-		}
-		if !valid(dates) {
+		if dates := span(start, start+last-first); !valid(dates) {
 			err = fmt.Errorf("%s is outside the years 1970 to 2199", dates)
-		} else if !slices.Contains(except, start) {
+		} else if _, excepted := slices.BinarySearch(except, start); !excepted {
 			r.add(dates, label)
 		}
 	}
 	return err
 }
 
-// listedYears is how far a rule without an end is written out.
-const listedYears = 30
+// repeating returns the one entry that has the days of a rule from today on, or "". last ends its first event.
+func (r *reader) repeating(rule rule, last orrery.Date) string {
+	entry := rule.entry()
+	if last > rule.first {
+		if entry != yearly(rule.first) || last-rule.first >= 365 {
+			return ""
+		}
+		entry += ".." + yearly(last)
+	}
+	if !rule.isEndless() || !valid(entry) {
+		return ""
+	}
+	days := orrery.NewCalendars(orrery.Calendar{Dates: []string{entry}})
+	for date := r.Today; date < rule.first; date++ {
+		r.work++
+		if _, early := days.On("", date); early {
+			return ""
+		}
+	}
+	return entry
+}
+
+// How far a rule without an end is written out: a yearly one, and a more frequent one.
+const (
+	listedYears   = 30
+	frequentYears = 3
+)
+
+// list returns the days of a rule. One without an end is written out for some years after a date. Of a frequent one,
+// the past is left out but for a year.
+func (r *reader) list(rule rule, e event, after orrery.Date) []orrery.Date {
+	from, years := orrery.Date(0), orrery.Date(listedYears)
+	if rule.Freq != rrule.YEARLY && rule.Interval < 12 {
+		from, years = r.Today-366, frequentYears
+	}
+	to := orrery.NewDate(lastYear, time.December, 31)
+	if rule.isEndless() || rule.Until.Year() > lastYear && years == frequentYears {
+		to = min(to, after+years*365)
+		r.note(e.line, e.values["SUMMARY"], "is listed until %s: a calendar cannot express its rule", to)
+	}
+	starts, searched := rule.starts(from, to)
+	r.work += searched*(1+len(rule.Bysetpos)) + len(starts)*workPerDate
+	return starts
+}
+
+// The work on all rules is bounded, in days searched: maxWork takes about a second, and is enough for 700 yearly rules
+// over 30 years.
+const (
+	maxWork     = 10_000_000
+	workPerDate = 100
+)
 
 func yearly(d orrery.Date) string { return d.String()[len("2027-"):] }
 
@@ -211,67 +249,4 @@ func parseTime(name, text string, zone *time.Location) (orrery.Date, time.Durati
 	}
 	clock, _ := orrery.ParseTimeOfDay(t.Format(time.TimeOnly))
 	return orrery.NewDate(t.Date()), clock, nil
-}
-
-// rule is a yearly RRULE that names one day of one month.
-type rule struct {
-	dates           string // as an entry of a calendar
-	interval, count int
-	until           orrery.Date
-}
-
-var (
-	weekdays   = map[string]string{"MO": "MON", "TU": "TUE", "WE": "WED", "TH": "THU", "FR": "FRI", "SA": "SAT", "SU": "SUN"}
-	nthWeekday = regexp.MustCompile(`^\+?(-1|[1-5])(MO|TU|WE|TH|FR|SA|SU)$`)
-)
-
-func parseRule(text string, first orrery.Date, zone *time.Location) (r rule, err error) {
-	_, month, day := first.Civil()
-	numbers := map[string]int{"BYMONTH": int(month), "BYMONTHDAY": day, "INTERVAL": 1, "COUNT": 0}
-	parts, known := map[string]string{}, true
-	for part := range strings.FieldsFuncSeq(strings.ToUpper(text), func(r rune) bool { return r == ';' }) {
-		key, value, _ := strings.Cut(part, "=")
-		parts[key] = value
-		if _, isNumber := numbers[key]; isNumber {
-			numbers[key], _ = strconv.Atoi(value)
-			known = known && numbers[key] > 0
-		} else {
-			known = known && slices.Contains([]string{"FREQ", "UNTIL", "BYDAY", "BYSETPOS", "WKST"}, key)
-		}
-	}
-	r = rule{dates: fmt.Sprintf("%02d-%02d", numbers["BYMONTH"], numbers["BYMONTHDAY"]), interval: numbers["INTERVAL"], count: numbers["COUNT"]}
-	if parts["FREQ"] == "MONTHLY" && r.interval%12 == 0 { // as Outlook writes it
-		r.interval /= 12
-	} else {
-		known = known && parts["FREQ"] == "YEARLY" && (parts["BYMONTH"] != "" || parts["BYDAY"] == "")
-	}
-	if nth := nthWeekday.FindStringSubmatch(parts["BYSETPOS"] + parts["BYDAY"]); nth != nil && parts["BYMONTHDAY"] == "" {
-		r.dates = r.dates[:len("12-")] + weekdays[nth[2]] + strings.Replace("#"+nth[1], "#-1", "L", 1)
-	} else if parts["BYSETPOS"]+parts["BYDAY"] != "" {
-		known = false
-	}
-	if !known || !valid(r.dates) {
-		return r, fmt.Errorf("RRULE %q: expected a yearly rule for one day of one month", oneLine(text))
-	}
-	if parts["UNTIL"] != "" {
-		r.until, _, err = parseTime("UNTIL", parts["UNTIL"], zone)
-	}
-	return r, err
-}
-
-// expand lists the dates of the rule from its first one on. It stops at 2100: some programs write the year
-// 9999 for no end.
-func (r rule) expand(first orrery.Date) []orrery.Date {
-	all := []orrery.Date{first}
-	days := orrery.NewCalendars(orrery.Calendar{Dates: []string{r.dates}})
-	firstYear, _, _ := first.Civil()
-	end := orrery.NewDate(2099, time.December, 31)
-	for date := first + 1; date <= min(cmp.Or(r.until, end), end) && len(all) != r.count; date++ {
-		if _, has := days.On("", date); has {
-			if year, _, _ := date.Civil(); (year-firstYear)%r.interval == 0 {
-				all = append(all, date)
-			}
-		}
-	}
-	return all
 }

@@ -2,6 +2,7 @@
 package logintest
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"testing"
@@ -24,13 +25,24 @@ func Start(t testing.TB) *mockoidc.MockOIDC {
 // Account is a [mockoidc.User] with any claims. They are added to the standard ones, or replace them.
 type Account struct{ Token, Info map[string]any }
 
-// Member returns an account with a verified address and groups.
+// Member returns an account with a verified address and groups. Each address is another person.
 func Member(address string, groups ...string) Account {
-	return Account{Token: map[string]any{"email": address, "email_verified": true, "groups": groups}}
+	return Account{Token: map[string]any{"sub": "id-" + address, "email": address, "email_verified": true, "groups": groups}}
 }
 
 // ID returns the claim sub.
-func (Account) ID() string { return "id-1" }
+func (a Account) ID() string {
+	sub, _ := a.Token["sub"].(string)
+	return cmp.Or(sub, "id-1")
+}
+
+// IDToken returns an ID token without a signature, for tests in which a proxy has verified it.
+func (a Account) IDToken() string {
+	all := jwt.MapClaims{"iss": "https://localhost", "sub": a.ID()}
+	maps.Copy(all, a.Token)
+	token, _ := jwt.NewWithClaims(jwt.SigningMethodNone, all).SignedString(jwt.UnsafeAllowNoneSignatureType) // the claims of tests can be encoded
+	return token
+}
 
 // Userinfo returns the answer of the userinfo endpoint.
 func (a Account) Userinfo([]string) ([]byte, error) {

@@ -24,6 +24,9 @@ func (v *Value) Decode(into any) error {
 	return d.decode(v, reflect.ValueOf(into).Elem(), "")
 }
 
+// Ordered is a map type that keeps the order of its keys. It is decoded as any other map, and then gets that order.
+type Ordered interface{ SetOrder(names []string) }
+
 // Report lists everything that is wrong in a value, in the order of the text.
 type Report struct {
 	Errors  []error // values that could not be decoded; of type [*text.Error]
@@ -95,6 +98,9 @@ func (d *decoder) decode(v *Value, into reflect.Value, path string) error {
 	if into.Kind() == reflect.Pointer {
 		into.Set(reflect.New(into.Type().Elem()))
 		return d.decode(v, into.Elem(), path)
+	}
+	if _, ok := into.Addr().Interface().(Ordered); ok {
+		return d.decodeOrdered(v, into, path)
 	}
 	if d.strict && !(into.Kind() == reflect.Struct && v.Kind == Map || into.Kind() == reflect.Slice && v.Kind == List) {
 		return v.unmarshalJSON(into, path)
@@ -231,6 +237,18 @@ func (d *decoder) decodeMap(v *Value, into reflect.Value, path string) error {
 		into.SetMapIndex(reflect.ValueOf(name.Text).Convert(into.Type().Key()), item)
 	}
 	return nil
+}
+
+func (d *decoder) decodeOrdered(v *Value, into reflect.Value, path string) (err error) {
+	if d.strict {
+		err = v.unmarshalJSON(into, path)
+	} else {
+		err = d.decodeMap(v, into, path)
+	}
+	if err == nil {
+		into.Interface().(Ordered).SetOrder(v.Names())
+	}
+	return err
 }
 
 func (d *decoder) decodeList(v *Value, into reflect.Value, path string) error {

@@ -64,6 +64,14 @@ func (v *Value) Pairs() iter.Seq2[*Value, *Value] {
 	}
 }
 
+// Names returns the names of a map, in order.
+func (v *Value) Names() (names []string) {
+	for name := range v.Pairs() {
+		names = append(names, name.Text)
+	}
+	return names
+}
+
 // Len returns the number of items or pairs.
 func (v *Value) Len() int {
 	if v.Kind == Map {

@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // maxSpan is the longest period of a rehearsal.
@@ -51,7 +52,7 @@ func NewOrder(c *gateway.Client, r Request) (order Order, err error) {
 		return order, err
 	}
 	r.Named = slices.DeleteFunc(r.Named, func(n api.Named) bool { return n.Kind() == api.KindScope && !c.Sees(n.Name()) }) // an error would name its jobs
-	if err := r.check(c, stored.Views); err != nil {
+	if err := cmp.Or(r.checkNamed(c), r.check(c, stored.Views)); err != nil {
 		return order, err
 	}
 	if r.Score {
@@ -91,6 +92,24 @@ func (r Request) check(c *gateway.Client, stored []*orrerypb.JobView) error {
 		return orrery.Invalidf("score: cannot be combined with changes, because the day has passed")
 	}
 	return nil
+}
+
+// checkNamed rejects definitions that would replace those of other scopes, or take one from them.
+func (r Request) checkNamed(c *gateway.Client) error {
+	if len(r.Named) == 0 || c.Sees(orrery.AllScopes) {
+		return nil
+	}
+	all, err := c.AsMember().Catalog()
+	for _, n := range r.Named {
+		switch stored := all.Record(n.Kind(), n.Name()).GetNamed(); {
+		case stored == nil:
+		case !store.Shows(c.Caller().Rights, stored):
+			return orrery.Errorf(orrery.Conflict, "%s %q: the name is taken, by one of another scope; choose another", n.Kind(), n.Name())
+		case wire.ScopeOf(stored) == "" && n.Scope != "":
+			return orrery.Errorf(orrery.Forbidden, "%s %q is for all scopes: moving it needs a role in the whole cluster (scope *)", n.Kind(), n.Name())
+		}
+	}
+	return err
 }
 
 // disturb removes members from the day of an order and adds faults. If that day differs from today's, the order compares

@@ -1,12 +1,22 @@
 // The calendar's views: a heat map of due times by hour with holidays and pauses, the busiest minutes, and the free periods.
 
+import { pauseText } from "../actions.js";
 import { density, scale } from "../density.js";
 import { h } from "../dom.js";
 import { action, editAddress, empty, grouped, jobAddress, period } from "../parts.js";
-import { addDays, clock, day, fields, hour, instant, midnight, plural, span, zone } from "../time.js";
+import { addDays, clock, dateName, day, fields, hour, instant, midnight, plural, span, zone } from "../time.js";
 
 /** @typedef {import("../../api").Due} Bucket */
 /** @typedef {import("../../api").Upcoming} Upcoming */
+
+/**
+ * @typedef {object} View the days that the page shows
+ * @property {string} first
+ * @property {string} end the day after the last
+ * @property {string} inZone
+ * @property {URLSearchParams} query
+ * @property {(changes: Record<string, string | null>) => string} address of the page with a changed query
+ */
 
 /** shown is the number of days in the heat map. */
 export const shown = 7;
@@ -46,7 +56,7 @@ export function levels(buckets) {
 /**
  * map draws the hours of each day; busier hours are darker. Holidays and hours with a pause are marked.
  * @param {Upcoming} answer
- * @param {{first: string, inZone: string, query: URLSearchParams, address: (changes: Record<string, string | null>) => string}} o
+ * @param {View} view
  */
 export function map(answer, { first, inZone, query, address }) {
   /** @type {Map<string, number>} */
@@ -99,15 +109,18 @@ function pausedHours(answer, inZone) {
   return hours;
 }
 
+/** mostWindows is how many windows of a pause the API returns. */
+const mostWindows = 100;
+
 /**
  * offTimes is the map's legend: it names the holidays and the pauses.
  * @param {Upcoming} answer
- * @param {string} inZone
  */
-export const offTimes = ({ holidays = [], pauses = [] }, inZone) => h("ul", { class: "off-times" },
-  holidays.map(({ date, calendar, name }) => h("li", null, h("i", { class: "holiday" }), h("b", null, day(midnight(date, inZone), inZone)), ` ${name ?? ""} `, h("a", { href: editAddress("calendar", calendar) }, calendar))),
+export const offTimes = ({ holidays = [], pauses = [] }) => h("ul", { class: "off-times" },
+  holidays.map(({ date, calendar, name }) => h("li", null, h("i", { class: "holiday" }), h("b", null, dateName(date)), ` ${name ?? ""} `, h("a", { href: editAddress("calendar", calendar) }, calendar))),
   [...grouped(pauses, (window) => window.pause)].map(([name, [first, ...more]]) => h("li", null, h("i", { class: "paused" }),
-    h("a", { href: editAddress("pause", name) }, name), " ", period(first), more.length > 0 && `, and ${plural(more.length, "more time")}`)));
+    h("a", { href: editAddress("pause", name) }, name), " ", first.job ? pauseText(first) : [period(first), h("span", { class: "soft" }, ` · ${first.whom}`)],
+    more.length > 0 && (more.length < mostWindows - 1 ? `, and ${plural(more.length, "more time")}` : `; only its first ${mostWindows} times are marked`))));
 
 /**
  * weekday renders a date whose month narrow screens hide.
@@ -119,8 +132,11 @@ function weekday(at, inZone) {
   return [h("span", null, `${name} ${number}`), h("span", { class: "month" }, month)];
 }
 
-/** @param {number} n */
-const short = (n) => (n < 1000 ? String(n) : n < 10_000 ? `${(n / 1000).toFixed(1)}k` : `${Math.round(n / 1000)}k`);
+/**
+ * short writes a count in four characters at most: 1.2k.
+ * @param {number} n
+ */
+export const short = (n) => (n < 1000 ? String(n) : n < 10_000 ? `${(n / 1000).toFixed(1)}k` : `${Math.round(n / 1000)}k`);
 
 /** mostRows is how many minutes are listed: the busiest, if more have starts. */
 const mostRows = 60;

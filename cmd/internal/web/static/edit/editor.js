@@ -2,11 +2,13 @@
 
 import { h } from "../dom.js";
 import { colour, drawn } from "../yaml.js";
+import { completion } from "./complete.js";
 
 /**
  * editor creates the editor.
  * @param {object} o
  * @param {string} o.text
+ * @param {AbortSignal} o.signal of the page
  * @param {(text: string) => void} o.typed is called whenever the text has changed
  */
 export function editor(o) {
@@ -15,7 +17,8 @@ export function editor(o) {
     value: o.text, spellcheck: "false", autocapitalize: "off", autocomplete: "off", wrap: "off", "aria-label": "Definition", "aria-describedby": "editor-keys",
     oninput: written, onkeydown: pressed, onblur: () => { leaves = false; },
   });
-  const node = h("div", { class: "editor", "data-own": true }, h("div", { class: "sheet" }, lines, field));
+  const assist = completion({ field, write, locate, signal: o.signal });
+  const node = h("div", { class: "editor-frame", "data-own": true }, h("div", { class: "editor" }, h("div", { class: "sheet" }, lines, field)), assist.reference, assist.list);
   /** @type {string[]} what each line was drawn from */
   let shown = [];
   /** @type {Map<number, string>} classes of lines, from 1 */
@@ -59,6 +62,7 @@ export function editor(o) {
 
   /** @param {KeyboardEvent} event */
   function pressed(event) {
+    if (assist.pressed(event)) return event.preventDefault();
     if (event.key === "Escape") leaves = true;
     else if (event.key !== "Tab" && event.key !== "Shift") leaves = false;
     if (event.ctrlKey || event.metaKey || event.altKey || event.isComposing) return;
@@ -79,6 +83,21 @@ export function editor(o) {
     }
     changed();
     reveal();
+    assist.typed(event);
+  }
+
+  /**
+   * locate returns where an offset of the text is in the window.
+   * @param {number} offset
+   */
+  function locate(offset) {
+    const before = field.value.slice(0, offset).split("\n");
+    const { top, height } = (lines.children[before.length - 1] ?? lines).getBoundingClientRect();
+    const { fontSize, fontFamily, paddingLeft } = getComputedStyle(field);
+    const ruler = /** @type {CanvasRenderingContext2D} */ (h("canvas").getContext("2d"));
+    ruler.font = `${fontSize} ${fontFamily}`;
+    const { width } = ruler.measureText(before[before.length - 1]);
+    return new DOMRect(field.getBoundingClientRect().left + parseFloat(paddingLeft) + width, top, 0, height);
   }
 
   /** @param {boolean} back */

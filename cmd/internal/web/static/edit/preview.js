@@ -104,7 +104,7 @@ export function preview(o) {
       alone && o.subject.name && name !== o.subject.name && h("p", { class: "amber" }, `The name has changed: this creates a copy, and ${o.subject.name} stays unchanged.`),
       alone && !o.subject.name && action !== "create" && h("p", { class: "amber" }, `A ${kind} with this name already exists. `, h("a", { href: editAddress(kind, name) }, "Edit it"), ", or choose another name."),
       action === "update" && change.changes?.length && changes(change.changes.map((c) => ({ field: c.field, before: byLine(c.field, c.before), after: byLine(c.field, c.after) }))),
-      change.schedule_text && h("h3", null, kind === "job" && "Runs ", change.schedule_text),
+      change.schedule_text && h("h3", null, kind === "job" ? "Runs " : kind === "scope" && name !== "*" && "A job ", change.schedule_text),
       kind === "calendar" && action === "update" && moves(change),
       held && held.due > 0 && [h("h3", null, `Holds back ${plural(held.due, "due time")} of ${plural(held.all_jobs, "job")}`), heldRuns(held)],
       alone && change.next?.length && dueTimes(change.next, zoneOf(scheduleOf(text))));

@@ -35,6 +35,15 @@ executor_config:
   expectCode: 200-299   # answers that are a success
 retries: 2              # further attempts after one that failed
 `],
+  container: ["A container", `${head}executor: docker        # Docker or Podman, on a member that has it enabled
+executor_config:
+  image: registry.example.com/report:3
+  command: report --all # passed to the image's entrypoint
+  env: {LOG_LEVEL: info}  # a value may be "secret://NAME"
+  volumes: [/srv/reports:/out]
+  mem_limit: 512MB
+timeout: 30m            # of one attempt, including the pull
+`],
   after: ["After another job", `name: my-job
 needs:                  # it runs after all of these
 - job: JOB
@@ -78,6 +87,27 @@ params: {path: {}}
 pause_after: 3          # failures in a row
 command: |
   echo "rows=$(wc -l < "$path")" >> "$ORRERY_RESULTS"
+`],
+  webhook: ["By webhook", `name: my-job
+triggers:               # callers POST to /v1/jobs/NAME/run
+- call: "secret://my-key"  # their key: create it under Access, Secrets
+params:                 # taken from the JSON body of the call
+  commit: {from: head_commit.id}
+command: echo "deploying $commit"
+`],
+  elsewhere: ["A job elsewhere", `${head}executor: elsewhere     # another machine runs it, and reports by pings
+start_deadline: 15m     # without a ping by then, the run is missed
+deadline: 6h            # without an end by then, it has failed
+`],
+  scope: ["A team’s scope", `scope: my-team
+description: ""
+run_as: [my-team]       # system users of its jobs; members list them in run-as
+members: {}             # tags of the members that run its jobs
+quotas: {}              # at most so many jobs, runs, bookings, tokens
+admin: []               # groups or email addresses of people who log in
+write: []
+run: []
+read: []                # "*" is everyone
 `],
   resource: ["A resource", `resource: db1           # jobs ask for it with uses: {db1: 1}
 capacity: 1             # 1 is a lock; 0 stops all jobs that use it

@@ -1,7 +1,7 @@
 // The filters of the list of executions. They live in the URL's query; times are in the display zone.
 
 import { h } from "../dom.js";
-import { causes, reasonText } from "../parts.js";
+import { causeChoices, reasonText } from "../parts.js";
 import { instant, zone } from "../time.js";
 
 /** @typedef {{from: Date | null, to: Date | null}} Period null: it is open at that end */
@@ -56,7 +56,7 @@ const reasons = [
 ].map((reason) => /** @type {[string, string]} */ ([reason, reasonText({ reason })]));
 
 /** rare are the filters under "More filters". */
-const rare = ["job", "member", "reason", "cause", "from", "to"];
+const rare = ["search", "job", "member", "reason", "cause", "from", "to"];
 
 /**
  * filterOf returns the API's parameters for a query.
@@ -66,7 +66,7 @@ const rare = ["job", "member", "reason", "cause", "from", "to"];
 export function filterOf(query) {
   const { from, to } = periodOf(query);
   const minute = (/** @type {Date | null} */ at) => at && `${at.toISOString().slice(0, 16)}Z`; // so that it is the same list for a while
-  return { ...Object.fromEntries(["state", "job", "member", "reason", "cause"].map((name) => [name, query.get(name)])), from: minute(from), to: minute(to) };
+  return { ...Object.fromEntries(["state", "search", "job", "member", "reason", "cause"].map((name) => [name, query.get(name)])), from: minute(from), to: minute(to) };
 }
 
 /**
@@ -89,8 +89,8 @@ export function pastFilter(page, query) {
     h("details", { open: rare.some((name) => query.get(name)) },
       h("summary", null, "More filters"),
       h("div", { class: "bar" },
-        text(page, query, "job", "Job, full name"), text(page, query, "member", "Member"),
-        choice(page, query, "reason", "Reason", reasons), choice(page, query, "cause", "Cause", Object.entries(causes)),
+        text(page, query, "search", "Value, key or name"), text(page, query, "job", "Job, full name"), text(page, query, "member", "Member"),
+        choice(page, query, "reason", "Reason", reasons), choice(page, query, "cause", "Cause", causeChoices),
         moment("From", from, (at) => page.setQuery({ when: null, from: at, to: iso(to) })), moment("To", to, (at) => page.setQuery({ when: null, from: iso(from), to: at })))),
   ];
 }

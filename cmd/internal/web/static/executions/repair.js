@@ -1,34 +1,62 @@
 // Repairing an execution: running it again within its chain, or marking it as done.
 
 import { request } from "../api.js";
+import { confirm, toast } from "../dialog.js";
 import { h } from "../dom.js";
-import { ask } from "../form.js";
+import { ask, choice } from "../form.js";
 import { go } from "../navigation.js";
 import { valueLines } from "../params.js";
+import { plural } from "../time.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
 /**
- * repair sends the request, and opens the execution that it makes.
+ * repair sends the request, and opens the execution that it makes or, with stay, follows it in a message.
  * @param {Execution} x
- * @param {"retry" | "done"} how
- * @param {Record<string, string>} [results]
+ * @param {"retry" | "done" | "done?force"} how
+ * @param {Record<string, string>} [values]
+ * @param {boolean} [stay]
  */
-async function repair(x, how, results) {
-  const { headers } = await request("POST", `v1/executions/${x.group}/${how}`, { body: results });
-  go(`#/executions/${headers.get("X-Orrery-Execution")}`);
+async function repair(x, how, values, stay) {
+  const { headers } = await request("POST", `v1/executions/${x.group}/${how}`, { body: values });
+  const id = headers.get("X-Orrery-Execution") ?? "";
+  if (stay) (await import("../run.js")).follow(x.job_name, id);
+  else go(`#/executions/${id}`);
 }
 
 /**
- * retry asks, and runs again what did not succeed.
+ * retry asks, and runs again what did not succeed. The parameters of a failed execution can be changed.
  * @param {readonly Execution[]} parts of one execution
+ * @param {{stay?: boolean}} [o] stay: on the open page
  */
-export function retry(parts) {
+export function retry(parts, o = {}) {
   const [x] = parts;
   const left = parts.filter((part) => part.state !== "succeeded").length;
   const what = left === 0 ? "The jobs after it that did not succeed run again" : parts.length > 1 ? `It runs again on ${left} of ${parts.length} members` : "It runs again";
-  return ask(`Retry execution ${x.group} of ${x.job_name}?`, h("p", null, `${what}, with the same parameters and date, and today’s definition. Jobs that wait for a success then follow.`),
-    { does: "Retry", act: () => repair(x, "retry") });
+  const changed = left > 0 && (Boolean(x.values?.length) || x.reason === "parameters") && valueLines("Parameters to change");
+  return ask(`Retry execution ${x.group} of ${x.job_name}?`, [
+    h("p", null, `${what}, with the same parameters and date, and today’s definition. Jobs that wait for a success then follow.`),
+    changed && changed.node,
+  ], { does: "Retry", act: async () => repair(x, "retry", changed ? changed.values() : undefined, o.stay) });
+}
+
+/**
+ * retryAll asks, and retries executions in their order. One that is refused does not keep the others from it.
+ * @param {readonly number[]} ids
+ * @returns {Promise<boolean>} false if the user declined
+ */
+export async function retryAll(ids) {
+  if (!(await confirm(`Retry ${plural(ids.length, "execution")}?`, "They run again with the same parameters and dates, and their chains continue.", "Retry"))) return false;
+  const refusals = [];
+  for (const id of ids) {
+    try {
+      await request("POST", `v1/executions/${id}/retry`);
+    } catch (error) {
+      refusals.push(`${id}: ${/** @type {Error} */ (error).message}`);
+    }
+  }
+  toast([`${plural(ids.length - refusals.length, "execution")} retried.`, refusals.length > 0 && ` ${refusals.length} refused. ${refusals[0]}`], refusals.length ? "bad" : "good");
+  return true;
 }
 
 /**
@@ -37,8 +65,10 @@ export function retry(parts) {
  */
 export function markDone(x) {
   const results = valueLines("Results to hand on");
+  const force = h("input", { type: "checkbox" });
   return ask(`Mark execution ${x.group} of ${x.job_name} as done?`, [
     h("p", null, "It counts as a success without running, and jobs that wait for one follow. The record names you."),
     results.node,
-  ], { does: "Mark as done", act: async () => repair(x, "done", results.values()) });
+    choice(force, "Even if a job that follows would fail with these results"),
+  ], { does: "Mark as done", act: async () => repair(x, force.checked ? "done?force" : "done", results.values()) });
 }

@@ -1,10 +1,13 @@
-// A job's bookings: the first that wait, and any one by its key.
+// A job's bookings: the first that have failed or wait, and any one by its key.
 
 import { get, jobPath, request } from "../api.js";
-import { confirm } from "../dialog.js";
+import { confirm, toast } from "../dialog.js";
 import { h } from "../dom.js";
+import { chosenValues, starter } from "../executions/origin.js";
+import { ask } from "../form.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
+import { valueLines } from "../params.js";
 import { action, empty, executionAddress, time } from "../parts.js";
 import { digits } from "../time.js";
 
@@ -12,9 +15,12 @@ import { digits } from "../time.js";
 
 /** listed is how many are shown. A job may have a million. */
 const listed = 10;
+const largestPage = 500;
+
+const again = (/** @type {string} */ who) => `${who} again with today’s definition. Values that were missing in a call or a message are read from its body again.`;
 
 /**
- * bookings is hidden while none waits.
+ * bookings is hidden while none has failed or waits.
  * @param {import("../navigation.js").Page} page
  * @param {string} job
  */
@@ -24,25 +30,69 @@ export function bookings(page, job) {
   /** @type {ReturnType<typeof panel>} */
   const list = panel({
     title: "Bookings", signal: page.signal, class: "bookings", when: (digest) => touches(digest, job),
-    /** @returns {Promise<{all: Booking[], total?: number}>} */
+    /** @returns {Promise<{all: Booking[], total?: number, failed?: number}>} */
     async load(signal) {
       if (search.value) return { all: await get(path(search.value), null, signal).then((one) => [one], (error) => (error.status === 404 ? [] : Promise.reject(error))) };
-      const { data, headers } = await request("GET", jobPath(job, "/bookings"), { query: { limit: listed }, signal });
-      return { all: data, total: Number(headers.get("X-Total-Count")) };
+      const none = { all: [], total: 0 }; // before the state is upgraded, failed ones are not listed
+      const [failed, waiting] = await Promise.all([some({ failed: true, limit: listed / 2 }, signal).catch((error) => (error.status === 409 ? none : Promise.reject(error))), some({ limit: listed }, signal)]);
+      return { all: [...failed.all, ...waiting.all], total: failed.total + waiting.total, failed: failed.total };
     },
-    view({ all, total = 0 }) {
+    view({ all, total = 0, failed = 0 }) {
       list.node.hidden = all.length === 0 && !search.value;
       return [all.length ? h("ul", { class: "rows stacked" }, all.map(row)) : empty("No booking has this key."),
-        total > all.length && h("p", { class: "soft" }, `These are the first ${all.length} of ${digits(total)}.`)];
+        total > all.length && h("p", { class: "soft" }, `These are the first ${all.length} of ${digits(total)}.`),
+        failed > 1 && h("p", null, action({ label: `Retry all ${digits(failed)} that failed`, role: "run", act: retryAll }))];
     },
   });
 
+  /**
+   * @param {Record<string, string | number | boolean>} query
+   * @param {AbortSignal} [signal]
+   * @returns {Promise<{all: Booking[], total: number}>}
+   */
+  async function some(query, signal) {
+    const { data, headers } = await request("GET", jobPath(job, "/bookings"), { query, signal });
+    return { all: data, total: Number(headers.get("X-Total-Count")) };
+  }
+
   /** @param {Booking} booking */
-  const row = ({ key, at, execution, state, values = [], source, by }) => h("li", { "data-key": key, "data-row": true },
-    h("b", null, time(at)),
-    h("span", { class: "why" }, h("code", null, key), " ", [values.map(({ name, text }) => `${name}=${text}`).join(" "), source, by && by !== "anonymous" && `by ${by}`].filter(Boolean).join(" · ")),
-    h("span", { class: "end" }, execution ? h("a", { href: executionAddress(job, execution) }, `execution ${execution}: ${state}`)
-      : state === "waiting" ? action({ label: "Cancel", name: `Cancel the booking ${key}`, role: "run", class: "small", act: () => cancel(key) }) : state));
+  function row(booking) {
+    const { key, at, execution, state, error } = booking;
+    const who = starter(booking);
+    return h("li", { "data-key": key, "data-row": true },
+      h("b", null, time(at, { seconds: false })),
+      h("span", { class: "why" }, h("code", null, key), who && ` by ${who}`, error && ` · ${error}`, chosenValues(booking)),
+      h("span", { class: "end" }, execution ? h("a", { href: executionAddress(job, execution) }, `execution ${execution}: ${state}`)
+        : state === "waiting" ? action({ label: "Cancel", name: `Cancel the booking ${key}`, role: "run", class: "small", act: () => cancel(key) }) : state,
+      (state === "failed" || state === "lost") && [" ", action({ label: "Retry", name: `Retry the booking ${key}`, role: "run", class: "small", act: () => retry(key) })]));
+  }
+
+  /** @param {string} key */
+  async function retry(key) {
+    const changed = valueLines("Parameters to change");
+    await ask(`Retry the booking ${key}?`, [h("p", null, again("It runs")), changed.node], { does: "Retry", act: async () => request("POST", `${path(key)}/retry`, { body: changed.values() }) });
+    await list.refresh();
+  }
+
+  /** retryAll reads all keys first, since a booking that fails again joins the end of the list. Leaving the page stops it. */
+  async function retryAll() {
+    if (!(await confirm(`Retry all failed bookings of ${job}?`, again("They run"), "Retry all"))) return;
+    const keys = [];
+    for (let after = {}; ;) {
+      const { all } = await some({ failed: true, limit: largestPage, ...after }, page.signal);
+      keys.push(...all.map(({ key }) => key));
+      if (all.length < largestPage) break;
+      after = { after: all[largestPage - 1].at, after_key: all[largestPage - 1].key };
+    }
+    /** @type {string[]} */
+    const refusals = [];
+    for (const key of keys) {
+      if (page.signal.aborted) return;
+      await request("POST", `${path(key)}/retry`).catch((error) => refusals.push(`${key}: ${error.message}`));
+    }
+    toast(`Retried ${digits(keys.length - refusals.length)} of ${digits(keys.length)}.${refusals.length ? ` The first that was not is ${refusals[0]}` : ""}`);
+    await list.refresh();
+  }
 
   /** @param {string} key */
   async function cancel(key) {
@@ -53,5 +103,16 @@ export function bookings(page, job) {
 
   list.node.querySelector(".tools")?.append(search);
   list.node.hidden = true;
+
+  /** follow shows the booking that the address names, as Find links to it. */
+  async function follow() {
+    const key = page.query.get("booking");
+    if (!key || key === search.value) return;
+    search.value = key;
+    await list.refresh();
+    list.node.scrollIntoView({ block: "center" });
+  }
+  addEventListener("hashchange", follow, { signal: page.signal });
+  follow();
   return list;
 }

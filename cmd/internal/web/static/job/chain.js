@@ -5,8 +5,7 @@ import { list, picture } from "../chain/graph.js";
 import { h } from "../dom.js";
 import { panel } from "../panel.js";
 import { empty, executionAddress, jobAddress, reasonText, stateLabel, time } from "../parts.js";
-import { clock, day, plural, span, when, zone } from "../time.js";
-import { zoneOf } from "./due.js";
+import { clock, dateName, day, plural, span, when, zone } from "../time.js";
 
 /**
  * chain shows the jobs before and after a job. It is hidden if there are none, and no finish_by.
@@ -32,9 +31,8 @@ export function chain(page, name) {
     view: (/** @type {import("../chain/graph.js").Chain} */ all) => {
       names = new Set(all.nodes.map((node) => node.name));
       part.node.hidden = all.nodes.length < 2 && !all.finish;
-      const triggers = all.edges.some((edge) => !edge.waits); // wait_for starts nothing, so it makes no runs of a chain
-      if (triggers) runs ??= node.appendChild(chainRuns(page, name, concerns).node);
-      if (runs) runs.hidden = !triggers;
+      if (all.edges.length > 0) runs ??= node.appendChild(chainRuns(page, name, concerns).node);
+      if (runs) runs.hidden = all.edges.length === 0;
       if (!centred) requestAnimationFrame(centre);
       return [all.finish && forecast(all.finish), asList ? list(all, name) : h("div", { class: "scroll", tabindex: -1 }, picture(all, name, { down: narrow.matches, scale })),
         all.cut && h("p", { class: "soft" }, `These are the nearest ${plural(all.nodes.length, "job")}; there are more.`)];
@@ -84,11 +82,11 @@ function chainRuns(page, name, when) {
   /** @type {ReturnType<typeof panel>} */
   const part = panel({
     title: "Runs of the chain", signal: page.signal, class: "chain-runs", when,
-    load: (signal) => Promise.all([get(jobPath(name, "/chain/runs"), null, signal), zone.choice === "job" ? get(jobPath(name), { fields: "timezone,schedule" }, signal) : {}]),
-    view: (/** @type {[import("../../api").ChainRuns, Parameters<typeof zoneOf>[0]]} */ [all, job]) => {
+    load: (signal) => get(jobPath(name, "/chain/runs"), null, signal),
+    view: (/** @type {Grid} */ all) => {
       if (all.runs.length === 0) return empty("The chain has not run yet.");
-      return [h("p", null, summary(all)), h("div", { class: "scroll", tabindex: -1 }, grid(all, name, zone.of(zoneOf(job)))),
-        h("p", { class: "soft below" }, legend(), all.cut && `These are the nearest ${plural(all.jobs.length, "job")}.`)];
+      return [h("p", null, summary(all)), h("div", { class: "scroll", tabindex: -1 }, grid(all, name, zone.of())),
+        h("p", { class: "soft below" }, legend(), all.by_date && h("span", null, "Each cell is the latest run for its date."), all.cut && `These are the nearest ${plural(all.jobs.length, "job")}.`)];
     },
   });
   return part;
@@ -104,11 +102,28 @@ const failed = (state) => state === "failed" || state === "lost";
  * summary counts the failed runs, and names the job that fails most often.
  * @param {Grid} all
  */
-export function summary({ jobs, runs }) {
+export function summary({ jobs, runs, by_date }) {
+  const unit = by_date ? "date" : "run";
   const bad = runs.filter((run) => Object.values(run.executions).some(({ state }) => failed(state))).length;
-  if (bad === 0) return runs.length === 1 ? "No job failed in the only run." : `No job failed in the last ${runs.length} runs.`;
+  const repeated = runs.some((run) => Object.values(run.executions).some(({ earlier }) => earlier)); // an earlier one may have failed
+  if (bad === 0) return `${repeated ? "No failure remains" : "No job failed"} ${by_date ? "for" : "in"} the ${runs.length === 1 ? `only ${unit}` : `last ${runs.length} ${unit}s`}.`;
   const [worst] = jobs.map(({ name }) => ({ name, n: runs.filter((run) => failed(run.executions[name]?.state)).length })).sort((a, b) => b.n - a.n);
-  return `${bad} of ${plural(runs.length, "run")} had a failure${worst.n === bad ? `, ${bad > 1 ? "each " : ""}in ${worst.name}` : `, ${worst.n} of them in ${worst.name}`}.`;
+  return `${bad} of ${plural(runs.length, unit)} had a failure${worst.n === bad ? `, ${bad > 1 ? "each " : ""}in ${worst.name}` : `, ${worst.n} of them in ${worst.name}`}.`;
+}
+
+/**
+ * columnOf returns the key, the name and the heading of a run: its date and weekday, or the day and time of its start.
+ * A date has a year unless it is in this one.
+ * @param {Run} run
+ * @param {string} inZone
+ */
+function columnOf(run, inZone) {
+  const at = new Date(run.at);
+  const [weekday, number, month, year] = (run.date ? dateName(run.date) : day(at, inZone)).split(" ");
+  return {
+    run, key: run.date ?? run.root, name: run.date ? `for ${dateName(run.date)}` : `run of ${when(at, inZone)}`,
+    number, month, below: run.date ? weekday : clock(at, inZone, false), year: run.date && year,
+  };
 }
 
 /**
@@ -118,30 +133,34 @@ export function summary({ jobs, runs }) {
  * @param {string} inZone
  */
 export function grid(all, job, inZone) {
-  const runs = [...all.runs].reverse();
-  const days = runs.map((run) => day(new Date(run.at), inZone));
+  const columns = all.runs.map((run) => columnOf(run, inZone)).reverse();
+  /** above names a column's day: in full where the month or the day changes, and at the end, where the grid opens. */
+  const above = (/** @type {number} */ i) => {
+    const [{ number, month }, before] = [columns[i], columns[i - 1]];
+    if (month !== before?.month || i === columns.length - 1) return `${number} ${month}`;
+    return all.by_date ? number : number !== before.number && `${number} ${month}`;
+  };
   return h("table", { class: "run-grid" },
-    h("thead", null, h("tr", null, h("th", { scope: "col" }, "Job"), runs.map((run, i) => h("th", { scope: "col", "data-key": run.root, title: when(new Date(run.at), inZone) },
-      h("b", null, (days[i] !== days[i - 1] || i === runs.length - 1) && days[i].split(" ").slice(1, 3).join(" ")), clock(new Date(run.at), inZone, false))))),
+    h("thead", null, h("tr", null, h("th", { scope: "col" }, "Job"), columns.map(({ key, name, below, year }, i) => h("th", { scope: "col", "data-key": key, title: name },
+      year !== columns[i - 1]?.year && year, h("b", null, above(i)), below)))),
     h("tbody", null, all.jobs.map((row) => h("tr", { "data-key": row.name },
       h("th", { scope: "row", style: { "--depth": Math.min(row.depth, 4) } }, h("a", { href: jobAddress(row.name), title: row.name, "aria-current": row.name === job ? "true" : null }, row.name)),
-      runs.map((run) => h("td", { "data-key": run.root }, cell(row, run, inZone)))))));
+      columns.map(({ run, key, name }) => h("td", { "data-key": key }, cell(row, run, `${row.name}, ${name}`)))))));
 }
 
 /**
  * @param {import("../../api").ChainRow} row
  * @param {Run} run
- * @param {string} inZone
+ * @param {string} of names the job and the run
  */
-function cell(row, run, inZone) {
+function cell(row, run, of) {
   const x = run.executions[row.name];
-  const of = `${row.name}, run of ${when(new Date(run.at), inZone)}`;
   if (!x) {
     const unknown = Date.parse(run.at) < Date.parse(row.since ?? "");
     return h("span", { class: unknown ? "unknown" : "gap", role: "img", title: `${of}: ${unknown ? "not in its history" : "did not run"}` });
   }
   const [sign, word] = stateLabel(x.state);
-  const text = `${of}: ${[word, reasonText(x), x.took && span(x.took)].filter(Boolean).join(", ")}`;
+  const text = `${of}: ${[word, reasonText(x), x.took && span(x.took), x.earlier && `after ${plural(x.earlier, "earlier run")}`].filter(Boolean).join(", ")}`;
   return h("a", { class: `is-${x.state}`, href: executionAddress(row.name, x.id), title: text, "aria-label": text, tabindex: failed(x.state) ? null : -1 }, sign);
 }
 

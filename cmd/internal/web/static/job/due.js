@@ -1,11 +1,12 @@
-// A job's due times: the next ones, in its zone and the reader's, and what became of a past one.
+// A job's due times: the next ones, and what became of a past one.
 
 import { get, jobPath } from "../api.js";
 import { h } from "../dom.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
 import { dueIn, executionAddress, timed } from "../parts.js";
-import { clock, day, zone } from "../time.js";
+import { notePieces } from "../phrases.js";
+import { clock, day, fields, instantOf, zone, zoneName } from "../time.js";
 
 /** @typedef {import("../../api").Occurrence} Occurrence */
 
@@ -16,27 +17,45 @@ import { clock, day, zone } from "../time.js";
 export const zoneOf = (job) => job.timezone || /^(?:CRON_)?TZ=(\S+)/.exec(job.schedule ?? "")?.[1] || zone.cluster;
 
 /**
- * dueTimes lists due times, with notes on DST, calendars, pauses and other jobs.
+ * dueTimes lists due times, with notes on DST, calendars, pauses and other jobs. If the job's clock shows other
+ * times than the page's, they follow in a column of their own.
  * @param {readonly Occurrence[]} all
- * @param {string} inZone
+ * @param {string} ofJob the zone of its schedule
  */
-export function dueTimes(all, inZone) {
-  const mine = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const common = (all.length > 1 && all[0].notes?.filter((note) => all.every((one) => one.notes?.includes(note)))) || [];
-  const dues = all.map((one) => ({ at: new Date(one.due), touched: one.touched, notes: one.notes?.filter((note) => !common.includes(note)).join("; ") }));
+export function dueTimes(all, ofJob) {
+  const inZone = zone.of();
+  const dues = all.map(({ due, touched, notes = [] }) => ({ at: new Date(due), touched, notes: notes.map((note) => noteIn(inZone, note, new Date(due), ofJob)) }));
+  const common = dues.length > 1 ? dues[0].notes.filter((note) => dues.every(({ notes }) => notes.includes(note))) : [];
   const seconds = dues.some(({ at }) => at.getUTCSeconds() !== 0);
-  const other = dues.some(({ at }) => clock(at, mine) !== clock(at, inZone));
-  const usual = new Set(dues.filter((due) => !due.touched).map(({ at }) => clock(at, inZone, seconds)));
+  const other = dues.some(({ at }) => clock(at, ofJob) !== clock(at, inZone));
+  const usual = new Set(dues.filter((due) => !due.touched).map(({ at }) => clock(at, ofJob, seconds)));
+  /** @param {string} key @param {string} text */
+  const remark = (key, text) => text && h("tr", { "data-key": key, class: "turned" }, h("td", { colspan: 3 }, text));
   return h("table", { class: "dues" },
-    other && h("thead", null, h("tr", null, h("th", null, inZone.replaceAll("_", " ")), h("th", null, "Your time"), h("th", null))),
+    other && h("thead", null, h("tr", null, h("th", null, zoneName(inZone)), h("th", { colspan: 2, title: "The job’s zone" }, zoneName(ofJob)))),
     h("tbody", null, dues.map(({ at, touched, notes }, i) => [
       h("tr", { "data-key": at.toISOString(), class: touched ? "touched" : null },
         h("td", null, h("span", { class: i && day(at, inZone) === day(dues[i - 1].at, inZone) ? "same" : null }, day(at, inZone)), " ", h("b", null, clock(at, inZone, seconds))),
-        other && h("td", { class: "soft" }, day(at, mine) !== day(at, inZone) && `${day(at, mine).split(" ")[0]} `, clock(at, mine, seconds)),
+        other && h("td", { class: "soft" }, day(at, ofJob) !== day(at, inZone) && `${day(at, ofJob).split(" ")[0]} `, clock(at, ofJob, seconds)),
         h("td", { class: "right soft" }, dueIn(at))),
-      notes && h("tr", { "data-key": `${at.toISOString()} notes`, class: "turned" }, h("td", { colspan: 3 }, notes)),
-      touched && !(touched === "repeated" && dues[i + 1]?.touched === touched && day(dues[i + 1].at, inZone) === day(at, inZone)) && h("tr", { "data-key": `${at.toISOString()} turned`, class: "turned" }, h("td", { colspan: 3 }, dstNote(touched, clock(at, inZone, seconds), usual))),
-    ]), common.length > 0 && h("tr", { class: "turned" }, h("td", { colspan: 3 }, `Each of these: ${common.join("; ")}`))));
+      remark(`${at.toISOString()} notes`, notes.filter((note) => !common.includes(note)).join("; ")),
+      touched && !(touched === "repeated" && dues[i + 1]?.touched === touched && day(dues[i + 1].at, ofJob) === day(at, ofJob))
+        && remark(`${at.toISOString()} turned`, `${other ? `${zoneName(ofJob)}: ` : ""}${dstNote(touched, clock(at, ofJob, seconds), usual)}`),
+    ]), common.length > 0 && remark("common", `Each of these: ${common.join("; ")}`)));
+}
+
+/**
+ * noteIn returns a note on a due time with its time in another zone than the job's.
+ * @param {string} inZone
+ * @param {string} note
+ * @param {Date} due
+ * @param {string} ofJob
+ */
+function noteIn(inZone, note, due, ofJob) {
+  const { before, date, time, after } = notePieces(note);
+  if (!time) return note;
+  const at = instantOf(`${date ?? fields(due, ofJob).date}T${time}`, ofJob);
+  return `${before}${day(at, inZone) === day(due, inZone) ? "" : `${day(at, inZone)} `}${clock(at, inZone, false)}${after}`;
 }
 
 /**
@@ -71,7 +90,7 @@ export function why(page, job) {
     signal: page.signal, when: (digest) => touches(digest, job),
     load: async (signal) => {
       const [explanation, of] = await Promise.all([get(jobPath(job, "/why"), due ? { due } : null, signal), get(jobPath(job), { fields: "timezone,schedule" }, signal)]);
-      zone.textContent = `Due time in ${zoneOf(/** @type {Job} */ (of)).replaceAll("_", " ")}`;
+      zone.textContent = `Due time in ${zoneName(zoneOf(/** @type {Job} */ (of)))}`;
       return explanation;
     },
     view: (/** @type {Why} */ explanation) => [

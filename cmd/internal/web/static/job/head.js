@@ -2,14 +2,17 @@
 
 import { run } from "../actions.js";
 import { jobPath, post, request } from "../api.js";
+import { kinds } from "../attention.js";
 import { openDialog, toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { go } from "../navigation.js";
 import { describeNotify } from "../notifications.js";
 import { plain } from "../output/ansi.js";
-import { action, dueIn, executionAddress, isBad, isOpen, jobAddress, jobLink, lasting, linked, notStartable, reasonText, scopeOf, streak, time, undoable } from "../parts.js";
-import { ownOutput } from "../phrases.js";
-import { schedule } from "../time.js";
+import { action, dueIn, executionAddress, forWriters, isBad, isOpen, jobAddress, jobLink, lasting, linked, notStartable, reasonText, scopeOf, streak, time, undoable } from "../parts.js";
+import { isRedacted, ownOutput } from "../phrases.js";
+import { instant, schedule } from "../time.js";
+import { addresses } from "./addresses.js";
+import { attentionNotices } from "./attention.js";
 import { runsOf } from "./runs.js";
 
 /** @typedef {import("../../api").Job} Job */
@@ -22,6 +25,8 @@ import { runsOf } from "./runs.js";
  * @property {Execution} [last] the newest of all, which may have been skipped
  * @property {Execution} [failure] the latest run that has ended, with the end of its output, if it failed
  * @property {import("../../api").Streak} [failing]
+ * @property {import("../../api").Attention[]} attention why it needs that, and which jobs wait for its repair
+ * @property {string} [command] what it runs, in one line
  */
 
 /** lastLines is how many lines of a failed run are shown, and lineLength how many characters of each. */
@@ -33,7 +38,8 @@ const lastLines = 5, lineLength = 300;
  * @param {() => unknown} refresh is called when the job was changed
  */
 export function head(summary, refresh) {
-  const { job, runs, failure } = summary;
+  const { job, runs, failure, command, attention } = summary;
+  const troubled = attention.some((a) => !a.acknowledged);
   const name = job.name;
   const mail = job.owner_email?.includes("@") ? `mailto:${encodeURI(job.owner_email)}` : "";
   const owner = job.owner || job.owner_email;
@@ -41,9 +47,11 @@ export function head(summary, refresh) {
     h("div", { class: "title" },
       h("h1", null, job.displayname || name), job.displayname && job.displayname !== name && h("p", { class: "soft" }, h("code", null, name)),
       h("p", { class: "state" }, sentence(summary), " ", runs[0] && runs[0].id !== failure?.id && h("a", { href: executionAddress(name, runs[0].id) }, isOpen(runs[0]) ? "Follow the log" : "See the log"))),
+    attentionNotices(name, attention),
     failure && lastOutput(failure, summary.failing),
     h("div", { class: "details", "data-key": "details" },
       job.description && h("p", { class: "description" }, linked(job.description)),
+      command && !isRedacted(command) && h("a", { class: "command-line", href: jobAddress(name, "?tab=definition"), title: "See the whole definition" }, h("code", null, command)),
       h("p", { class: "soft facts-line" }, h("span", { class: "schedule", title: job.schedule || job.schedule_text }, job.schedule_text || job.schedule || "no schedule"),
         scopeOf(job) && h("span", null, "in scope ", scopeOf(job)),
         owner && h("span", null, "owned by ", mail ? h("a", { href: mail }, owner) : owner),
@@ -51,11 +59,14 @@ export function head(summary, refresh) {
         describeNotify(job) && h("span", null, describeNotify(job)),
         job.updated_at && h("span", null, "changed ", h("a", { href: jobAddress(name, "?tab=versions") }, time(job.updated_at, { ago: true }))))),
     h("div", { class: "actions", "data-key": "actions" },
-      action({ label: "Run now", role: "run", not: notStartable(job), class: "primary", act: () => run(name) }),
-      h("a", { class: "button", href: jobAddress(name, "/edit") }, "Edit"),
-      action({ label: job.disabled ? "Enable" : "Disable", role: "write", act: () => setDisabled(name, !job.disabled, refresh) }),
-      h("a", { class: "button", href: `#/new?copy=${encodeURIComponent(name)}` }, "Copy"),
-      action({ label: "Delete", role: "write", class: "danger", act: () => remove(job) })),
+      action({ label: "Run now", role: "run", not: notStartable(job), class: troubled ? "" : "primary", act: () => run(name) }),
+      [
+        h("a", { class: "button", href: jobAddress(name, "/edit") }, "Edit"),
+        action({ label: job.disabled ? "Enable" : "Disable", role: "write", act: () => setDisabled(name, !job.disabled, refresh) }),
+        h("a", { class: "button", href: `#/new?copy=${encodeURIComponent(name)}` }, "Copy"),
+        action({ label: "Delete", role: "write", class: "danger", act: () => remove(job) }),
+      ].map((control) => forWriters(control, scopeOf(job)))),
+    addresses(job),
   ];
 }
 
@@ -90,22 +101,41 @@ async function setDisabled(name, disabled, refresh) {
  * @param {Summary} summary
  * @returns {Child}
  */
-function sentence({ job, runs, last, failing }) {
+function sentence({ job, runs, last, failing, attention }) {
   const open = runs.find((x) => x.state === "running");
   const ended = runsOf(runs).filter((one) => !isOpen(one));
   const failed = ended.filter(isBad).length;
   const latest = ended[0];
-  const due = job.next && !job.next.startsWith("0001-") && (schedule.held ? `. On hold: ${schedule.held}` : [latest && isBad(latest) ? ". Due " : ", due ", dueIn(job.next)]);
   const waits = last && ["queued", "backoff"].includes(last.state) ? last.waits_for ?? reasonText(last) : "";
   const words = /** @type {Record<string, string>} */ ({ succeeded: "Succeeded ", failed: "Failed ", lost: "Lost ", cancelled: "Cancelled " });
-  const how = latest && [h("span", { class: isBad(latest) ? "bad" : latest.state === "succeeded" ? "good" : null }, words[latest.state] ?? latest.state, time(latest.at, { ago: true })), isBad(latest) && latest.why && `: ${latest.why}`];
+  const how = latest && [h("span", { class: isBad(latest) ? "bad" : latest.state === "succeeded" && attention.length === 0 ? "good" : null }, words[latest.state] ?? latest.state, time(latest.at, { ago: true })), isBad(latest) && latest.why && `: ${latest.why}`];
+  const trouble = attention.find((a) => a.job === job.name && !a.acknowledged && a.kind !== "failed"); // how says that
   return [
+    trouble && h("span", { class: "bad" }, `It ${kinds[trouble.kind]?.[1] ?? "needs attention"}. `),
     open ? ["Running for ", lasting(open.started_at), open.node_name && ` on ${open.node_name}`, ". ", how && [how, "."]]
-      : [how ?? "Never ran", job.disabled ? ". It is disabled" : job.paused_by ? ". It is paused" : due, "."],
+      : [how ?? "Never ran", ahead(job, Boolean(latest && isBad(latest))), "."],
     failed > (failing?.failures ?? 0) && ended.length > 1 && ` ${failed === ended.length ? "All" : failed} of the last ${ended.length} runs failed.`,
     last?.state === "queued" && h("span", { class: "amber" }, ` Waiting since `, time(last.created_at), waits && `: ${waits}`, "."),
     last?.state === "skipped" && h("span", { class: "amber" }, ` Skipped `, time(last.finished_at, { ago: true }), reasonText(last) && `: ${reasonText(last)}`, "."),
   ];
+}
+
+/**
+ * ahead continues that sentence with what comes next.
+ * @param {Job} job
+ * @param {boolean} apart begin a new sentence
+ * @returns {Child}
+ */
+function ahead(job, apart) {
+  const at = (/** @type {string} */ moment) => time(moment, { seconds: false });
+  const next = instant(job.next);
+  if (job.disabled) return ". It is disabled";
+  const skipped = job.pause_cause === "skip";
+  if (job.paused_by && !job.paused_from && !skipped) return [". It is paused", job.paused_until && [" until ", at(job.paused_until)]];
+  if (!next) return null;
+  if (schedule.held) return `. On hold: ${schedule.held}`;
+  const held = skipped ? ", which is skipped" : job.paused_from && [", in a pause from ", at(job.paused_from)];
+  return [apart ? ". Due " : ", due ", dueIn(next), held && h("span", { class: "amber" }, held)];
 }
 
 /**

@@ -2,19 +2,23 @@
 
 import { jobPath, request } from "../api.js";
 import { h } from "../dom.js";
+import { chosenValues, origin } from "../executions/origin.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
-import { action, badge, causes, empty, executionAddress, lasting, reasonText, time, took } from "../parts.js";
+import { action, badge, causeChoices, empty, executionAddress, lasting, reasonText, time, took } from "../parts.js";
 import { plural, span } from "../time.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
-/** pageSize is how many executions are loaded at a time. */
-const pageSize = 25;
+/** firstPage is how many executions are shown at first, which leaves the chain within reach; pageSize is how many more follow. */
+const firstPage = 10, pageSize = 50;
+
+/** filtering are the parameters of the page's query that the API gets. */
+const filtering = ["search", "state", "cause", "member"];
 
 const filters = /** @type {[string, string, [string, string][]][]} */ ([
   ["state", "Any state", [["succeeded", "Succeeded"], ["failed,lost", "Failed"], ["running,cancelling", "Running"], ["queued,backoff", "Waiting"], ["cancelled", "Cancelled"], ["skipped", "Skipped"]]],
-  ["cause", "Any cause", Object.entries(causes).map(([cause, text]) => [cause, text[0].toUpperCase() + text.slice(1)])],
+  ["cause", "Any cause", causeChoices.map(([cause, text]) => [cause, text[0].toUpperCase() + text.slice(1)])],
 ]);
 
 /**
@@ -33,8 +37,8 @@ export function history(page, job) {
 
   /** @param {string} [from] @param {AbortSignal} [signal] */
   async function read(from, signal) {
-    const filter = Object.fromEntries(["state", "cause", "member"].map((name) => [name, query.get(name)]));
-    const answer = await request("GET", jobPath(job, "/executions"), { query: { ...filter, limit: pageSize, before: from, output_size_limit: 1 }, signal });
+    const filter = Object.fromEntries(filtering.map((name) => [name, query.get(name)]));
+    const answer = await request("GET", jobPath(job, "/executions"), { query: { ...filter, limit: from ? pageSize : firstPage, before: from, output_size_limit: 1 }, signal });
     return { all: /** @type {Execution[]} */ (answer.data), more: answer.headers.get("X-Orrery-More") ?? "", filter: JSON.stringify(filter) };
   }
 
@@ -61,11 +65,11 @@ export function history(page, job) {
       const shown = held ? all.filter((x) => drawn.has(x.id) || x.group < newest()) : all;
       const fresh = all.length - shown.length;
       drawn = new Set(shown.map((x) => x.id));
-      const filtered = ["state", "cause", "member"].some((name) => query.get(name));
+      const filtered = filtering.some((name) => query.get(name));
       return [
         h("div", { class: "fresh" }, fresh > 0 && h("button", { class: "small", onclick: () => { drawn = new Set(); list.redraw(); } }, `Show ${fresh} new`)),
         shown.length === 0
-          ? (filtered ? empty("No execution matches.", h("button", { class: "small", onclick: () => page.setQuery({ state: null, cause: null, member: null }) }, "Show all")) : empty("It has never run."))
+          ? (filtered ? empty(before ? "None of the latest executions matches." : "No execution matches.", h("button", { class: "small", onclick: () => page.setQuery(Object.fromEntries(filtering.map((name) => [name, null]))) }, "Show all")) : empty("It has never run."))
           : h("ul", { class: "rows history", onpointerleave: () => fresh > 0 && list.redraw() }, spans(shown).map((part) => (part.length > 1 || part[0].state === "skipped" ? skipped(part, job) : row(part[0], job)))),
         before && action({ label: "Show more", role: "read", class: "more", act: older }),
       ];
@@ -86,13 +90,15 @@ export function history(page, job) {
     list.redraw();
   }
 
-  const bar = h("div", { class: "bar" });
+  const bar = h("div", { class: "bar history-filter" });
   const drawBar = () => {
-    bar.replaceChildren(...filters.map(([name, any, choices]) => select(name, any, choices)), h("input", {
-      type: "search", placeholder: "Any member", "aria-label": "Member", value: query.get("member") ?? "", spellcheck: "false",
-      onchange: (/** @type {Event} */ event) => page.setQuery({ member: /** @type {HTMLInputElement} */ (event.target).value.trim() }),
-    }));
+    bar.replaceChildren(text("search", "Find a run", "Find a run", "By a value, the key of its booking, or who started it"), ...filters.map(([name, any, choices]) => select(name, any, choices)), text("member", "Member", "Any member"));
   };
+  /** @param {string} name @param {string} label @param {string} placeholder @param {string} [title] */
+  const text = (name, label, placeholder, title) => h("input", {
+    type: "search", name, placeholder, title, "aria-label": label, value: query.get(name) ?? "", spellcheck: "false", autocomplete: "off",
+    onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: /** @type {HTMLInputElement} */ (event.target).value.trim() }),
+  });
   /** @param {string} name @param {string} any @param {[string, string][]} choices */
   const select = (name, any, choices) => h("select", {
     "aria-label": any.replace("Any ", ""), onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: /** @type {HTMLSelectElement} */ (event.target).value }),
@@ -103,7 +109,7 @@ export function history(page, job) {
     redraw: list.redraw,
     /** @param {URLSearchParams} to */
     queryChanged(to) {
-      const same = ["state", "cause", "member"].every((name) => (to.get(name) ?? "") === (query.get(name) ?? ""));
+      const same = filtering.every((name) => (to.get(name) ?? "") === (query.get(name) ?? ""));
       query = to;
       if (same) return;
       const focus = [...bar.children].indexOf(/** @type {Element} */ (document.activeElement));
@@ -136,12 +142,12 @@ function spans(all) {
 function row(x, job) {
   const began = !x.started_at.startsWith("0001-");
   const open = x.finished_at.startsWith("0001-");
+  const why = x.retry_at && open ? ["retries ", time(x.retry_at, { ago: true })] : (open && x.waits_for) || reasonText(x);
   return h("li", { "data-key": x.id, "data-row": true },
     h("a", { href: executionAddress(job, x.id) }, time(began ? x.started_at : x.created_at)),
     h("span", null, badge(x.state)),
-    h("span", { class: "why" }, x.retry_at && open ? ["retries ", time(x.retry_at, { ago: true })] : open ? x.waits_for ?? reasonText(x) : reasonText(x)),
-    h("span", { class: "soft" }, causes[x.cause] ?? x.cause, x.date && h("span", { class: "for-date" }, ` for ${x.date}`)),
-    h("span", { class: "soft" }, x.node_name, x.attempt > 1 && `, attempt ${x.attempt}`),
+    h("span", { class: "why" }, why, why && " · ", origin(x), chosenValues(x)),
+    h("span", { class: "soft member" }, x.node_name, x.attempt > 1 && `, attempt ${x.attempt}`),
     h("span", { class: "end" }, began && (open ? lasting(x.started_at) : span(took(x)))));
 }
 

@@ -1,6 +1,6 @@
 // What changes a job's runs for a while: pauses and backfills, and the actions that make them.
 
-import { pauseNotice } from "../actions.js";
+import { pauseNotice, pauseText, sharedPauses } from "../actions.js";
 import { get, jobPath, pathOf, post, request } from "../api.js";
 import { h } from "../dom.js";
 import { ask, choice, labelled } from "../form.js";
@@ -8,8 +8,7 @@ import { touches } from "../live.js";
 import { panel } from "../panel.js";
 import { paramFields } from "../params.js";
 import { action, jobAddress, notStartable, time, undoable } from "../parts.js";
-import { cluster } from "../state.js";
-import { addDays, fields, plural } from "../time.js";
+import { addDays, fields, instantOf, plural, zone, zoneName } from "../time.js";
 import { zoneOf } from "./due.js";
 
 /** @typedef {import("../../api").Job} Job */
@@ -25,7 +24,7 @@ export const outlook = (page, name) => panel({
   load: (signal) => get(jobPath(name, "/outlook"), null, signal),
   view: (/** @type {import("../../api").Outlook} */ { warnings, pauses, backfill }) => [
     warnings.map((warning) => h("p", { class: "banner amber" }, warning, " ", h("a", { href: "#/calendar" }, "See the calendars"))),
-    pauses.map((window) => window.pause !== cluster.overview?.pauses?.[0]?.pause && h("p", { class: `banner ${window.active ? "amber" : ""}`, "data-key": window.pause }, pauseNotice(window))),
+    pauses.map((window) => window.pause !== sharedPauses()[0]?.pause && h("p", { class: `banner ${window.active ? "amber" : ""}`, "data-key": window.pause }, pauseNotice(window))),
     backfill && backfill.waiting + backfill.running > 0 && progress(backfill),
   ],
 });
@@ -47,12 +46,12 @@ export function dueActions(job, due) {
  * pause writes a pause of one job, and offers to undo that.
  * @param {string} name
  * @param {"/skip" | "/pause"} route
- * @param {string} [until] in the job's zone
+ * @param {string} [until] an instant
  */
 async function pause(name, route, until) {
   /** @type {import("../../api").NamedView} */
   const made = await post(jobPath(name, route), undefined, { until });
-  undoable([`${name} skips its due times until `, time(made.definition.until), "."], async () => {
+  undoable([`${name}: `, made.window ? pauseText(made.window) : "The due time has passed", "."], async () => {
     await request("DELETE", pathOf("pause", made.name));
     return `The pause “${made.name}” is deleted.`;
   });
@@ -60,10 +59,10 @@ async function pause(name, route, until) {
 
 /** @param {Job} job */
 function disableUntil(job) {
-  const until = h("input", { type: "datetime-local", required: true, value: `${addDays(fields(Date.now(), zoneOf(job)).date, 1)}T00:00` });
+  const until = h("input", { type: "datetime-local", required: true, value: `${addDays(fields(Date.now(), zone.of()).date, 1)}T00:00` });
   ask(`Disable ${job.name} for a while`, [
-    h("p", null, "Due times until then are skipped. The job can still be run by hand."), h("div", { class: "bar" }, labelled(`Until, in ${zoneOf(job)}`, until)),
-  ], { does: "Disable", act: () => pause(job.name, "/pause", until.value) });
+    h("p", null, "Due times until then are skipped. The job can still be run by hand."), h("div", { class: "bar" }, labelled(`Until, in ${zoneName(zone.of())}`, until)),
+  ], { does: "Disable", act: () => pause(job.name, "/pause", instantOf(until.value, zone.of()).toISOString()) });
 }
 
 /** @param {Job} job */

@@ -1,7 +1,7 @@
 // The last runs of a job, and how long they took.
 
 import { h, s } from "../dom.js";
-import { empty, executionAddress, grouped, isBad, isOpen, reasonText, stateLabel, took } from "../parts.js";
+import { executionAddress, grouped, isBad, isOpen, reasonText, stateLabel, took } from "../parts.js";
 import { instant, span, when } from "../time.js";
 
 /** @typedef {import("../../api").Execution} Execution */
@@ -27,15 +27,14 @@ export function runsOf(executions) {
 
 /**
  * chart draws a bar for each run's duration, the latest on the right.
- * @param {readonly Run[]} runs the latest first
+ * @param {readonly Run[]} runs the latest first; at least one
  * @param {string} job
  */
 export function chart(runs, job) {
-  if (!runs.length) return empty("It has never run.");
   const ended = runs.filter((run) => run.state === "succeeded" || run.state === "failed").map((run) => run.took).sort((a, b) => a - b);
   const longest = Math.max(...runs.map((run) => run.took), 0.001);
   const median = ended.length ? (ended[(ended.length - 1) >> 1] + ended[ended.length >> 1]) / 2 : null;
-  const [step, height] = [20, 116];
+  const [step, height] = [20, 84];
   const failed = runs.filter(isBad).length;
   const closed = runs.filter((run) => !isOpen(run)).length;
   return [

@@ -10,7 +10,7 @@ const typed = 150;
 
 /** switches are the filters that are on or off. */
 const switches = /** @type {[string, string, string][]} */ ([
-  ["Failed", "status", "failed"], ["Running", "running", "true"], ["Found no member", "status", "unplaced"], ["Never ran", "status", "untriggered"], ["Disabled", "disabled", "true"],
+  ["Needs attention", "status", "attention"], ["Failed", "status", "failed"], ["Running", "running", "true"], ["Never ran", "status", "untriggered"], ["Disabled", "disabled", "true"],
 ]);
 
 /** known reports whether a query parameter is a filter. */

@@ -2,9 +2,10 @@
 // removed or moved until the reader asks to see them.
 
 import { run } from "../actions.js";
+import { cureButton, kindBadge, mostUrgent, sentence } from "../attention.js";
 import { h } from "../dom.js";
 import { team } from "../navigation.js";
-import { action, badge, dueIn, executionAddress, jobAddress, notStartable, scopeOf, strip, time } from "../parts.js";
+import { action, badge, dueIn, executionAddress, forWriters, jobAddress, notStartable, scopeOf, strip, time } from "../parts.js";
 import { withoutClusterZone } from "../phrases.js";
 
 /** @typedef {{name: string, gone?: boolean}} Row gone: it was deleted */
@@ -120,7 +121,7 @@ export function listing(read, readOne) {
   };
 }
 
-/** @typedef {import("../../api").Job & {gone?: boolean, recent?: import("../parts.js").Recent[], running?: number, waiting?: number}} JobRow */
+/** @typedef {import("../../api").Job & {gone?: boolean, recent?: import("../parts.js").Recent[], running?: number, waiting?: number, attention?: import("../../api").Attention[] | null}} JobRow */
 
 /** labelled is how many labels a row shows. */
 const labelled = 3;
@@ -140,10 +141,20 @@ export const jobRow = (job, on, select) => [
   h("div", { class: "when", title: [job.schedule, job.timezone].filter(Boolean).join(" ") || null }, withoutClusterZone(job.schedule_text ?? "") || job.schedule || (job.parent_job ? `after ${job.parent_job}` : "only by hand")),
   h("div", { class: "latest" }, strip(job.recent, job.name)),
   h("div", { class: "last" }, last(job)),
-  h("div", { class: "next" }, job.gone ? badge("skipped", "deleted") : job.disabled ? badge("disabled") : dueIn(job.next, job.timezone)),
+  h("div", { class: "next" }, next(job)),
   h("div", { class: "owner" }, job.owner && h("a", { href: `#/jobs?${new URLSearchParams({ owner: job.owner })}`, title: `All jobs of ${job.owner}` }, job.owner)),
   h("div", { class: "does" }, !job.gone && action({ label: "Run", role: "run", scope: scopeOf(job), not: notStartable(job), class: "small", name: `Run ${job.name}`, act: () => run(job.name) })),
+  needs(job),
 ];
+
+/**
+ * needs says, in a line below the others, why the job needs attention.
+ * @param {JobRow} job
+ */
+function needs(job) {
+  const a = !job.gone && mostUrgent(job.attention);
+  return a && h("div", { class: "needs" }, h("p", null, kindBadge(a), " ", sentence(a.cause), a.acknowledged && ` Acknowledged by ${a.acknowledged.by}.`), cureButton(a, { class: "small" }));
+}
 
 /** @param {JobRow} job */
 function about(job) {
@@ -167,6 +178,16 @@ function last(job) {
   return time(failed ? job.last_error : job.last_success, { zone: job.timezone, ago: true, none: "never" });
 }
 
+/** @param {JobRow} job */
+function next(job) {
+  if (job.gone) return badge("skipped", "deleted");
+  if (job.disabled) return badge("disabled");
+  const title = `The pause ${job.paused_by}`;
+  const skipped = job.pause_cause === "skip";
+  if (job.paused_by && !job.paused_from && !skipped) return h("span", { title }, badge("disabled", "paused"));
+  return [dueIn(job.next, job.timezone), job.paused_by && h("div", { class: "held", title }, skipped ? "is skipped" : "in a pause")];
+}
+
 const example = `name: hello
 schedule: "@every 1m"
 executor: shell
@@ -178,6 +199,6 @@ executor_config:
 export const first = () => h("div", { class: "first" },
   h("h2", null, "There are no jobs yet"),
   h("div", { class: "ways" },
-    h("section", null, h("h3", null, "Write one"), h("pre", null, example), h("a", { class: "button", href: `#/new?${new URLSearchParams({ yaml: example })}` }, "Open it in the editor")),
+    h("section", null, h("h3", null, "Write one"), h("pre", null, example), forWriters(h("a", { class: "button", href: `#/new?${new URLSearchParams({ yaml: example })}` }, "Open it in the editor"))),
     h("section", null, h("h3", null, "Import crontabs"), h("p", null, "In a terminal on the machine that has them:"), h("pre", null, "crontab -l |\n  orrery job import crontab - --apply")),
     h("section", null, h("h3", null, "Move from Dkron"), h("p", null, "Differences are shown before anything is saved:"), h("pre", null, "curl http://dkron:8080/v1/jobs |\n  orrery job import dkron - --apply"))));

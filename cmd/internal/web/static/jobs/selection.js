@@ -17,6 +17,13 @@ export function selection(shown, changed) {
   let all = false;
   let latest = "";
 
+  /** page selects all rows that are shown. */
+  function page() {
+    all = false;
+    names = new Set(shown());
+    changed();
+  }
+
   return {
     /** all reports whether every job that matches the filter is selected, loaded or not. */
     get all() { return all; },
@@ -43,10 +50,16 @@ export function selection(shown, changed) {
       changed();
     },
 
-    /** page selects all rows that are shown. */
-    page() {
-      all = false;
-      names = new Set(shown());
+    page,
+
+    /**
+     * follow is called when the rows of another filter have replaced those that could be selected while they loaded.
+     * Whoever selected all of the former rows gets all of the new ones; otherwise only rows that are still shown stay selected.
+     * @param {readonly string[]} former
+     */
+    follow(former) {
+      if (all || (former.length > 0 && former.every((name) => names.has(name)))) return page();
+      names = new Set(shown().filter((name) => names.has(name)));
       changed();
     },
 
@@ -64,13 +77,14 @@ export function selection(shown, changed) {
   };
 }
 
-/** @typedef {"run" | "enable" | "disable" | "delete"} Action */
+/** @typedef {"run" | "retry" | "enable" | "disable" | "delete"} Action */
 /** @typedef {{job: string, done: boolean, unchanged?: boolean, execution?: string, error?: string}} Result */
 /** @typedef {{names: readonly string[], filter?: string, count: number}} Jobs names: all of them, or with filter the first that it finds */
 
 /** labels has each action's name, past participle and explanation. */
 const labels = /** @type {Record<Action, [string, string, string]>} */ ({
   run: ["Run", "started", "The jobs start now, even if disabled. Their schedules do not change."],
+  retry: ["Retry", "retried", "The failed executions that they wait for run again, with the same parameters and dates. Their chains then continue."],
   enable: ["Enable", "enabled", "Their schedules apply again from the next due time."],
   disable: ["Disable", "disabled", "Their schedules stop until they are enabled again. Running executions continue, and you can still run the jobs by hand."],
   delete: ["Delete", "deleted", "Their history is deleted too. Running executions continue; waiting ones are cancelled."],
@@ -114,7 +128,7 @@ export async function bulk(action, jobs, done, earlier = []) {
     if (changed.length) undoable(text, () => toggle(action === "enable" ? "disable" : "enable", changed, done));
     else if (already) toast(text);
     if (results.every((result) => result.done)) return;
-  } else if (action === "run" && changed.length) {
+  } else if ((action === "run" || action === "retry") && changed.length) {
     const message = toast(text, "good", { key: "run many", stays: true, button: button({ label: "Cancel them", role: "run", class: "small", act: async () => {
       toast(await cancel(changed));
       message.close();

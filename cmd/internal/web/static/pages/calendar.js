@@ -2,13 +2,15 @@
 
 import { get } from "../api.js";
 import { chart, free, map, minutes, offTimes, sentence, shown } from "../calendar/heatmap.js";
+import { month, monthName, monthOf } from "../calendar/month.js";
 import { moveMinute } from "../calendar/move.js";
-import { definitions } from "../definitions.js";
+import { definitions, planButton } from "../definitions.js";
 import { h, show } from "../dom.js";
 import { subscribe } from "../live.js";
 import { team } from "../navigation.js";
 import { panel } from "../panel.js";
-import { addDays, clock, day, fields, hour, hourOf, midnight, plural, zone } from "../time.js";
+import { watch } from "../state.js";
+import { addDays, clock, dateName, day, fields, hour, hourOf, midnight, plural, zone } from "../time.js";
 
 /** @typedef {import("../../api").Upcoming} Upcoming */
 
@@ -28,6 +30,34 @@ const typed = 250;
 /** isDate is whether a part of the address is a date. */
 const isDate = (/** @type {string | null} */ text) => /^\d{4}-\d\d-\d\d$/.test(text ?? "") && !Number.isNaN(Date.parse(text ?? ""));
 
+/**
+ * rest is the beginning of the first step of a period that is not over, or else of its last.
+ * @param {Date} from
+ * @param {Date} to
+ * @param {keyof typeof steps} step
+ */
+function rest(from, to, step) {
+  const length = steps[step];
+  const passed = length * Math.floor((Date.now() - from.getTime()) / length);
+  return new Date(from.getTime() + Math.max(0, Math.min(passed, to.getTime() - from.getTime() - length)));
+}
+
+/**
+ * within keeps the holidays of the days that are shown, the starts that are ahead, and the pauses that concern the page.
+ * One that Orrery wrote for a job concerns only that job's calendar.
+ * @param {Upcoming} answer
+ * @param {{first: string, end: string}} days
+ * @param {string | null} job
+ * @returns {Upcoming}
+ */
+function within(answer, { first, end }, job) {
+  const buckets = answer.buckets.filter(({ at }) => Date.parse(at) + hour > Date.now());
+  return {
+    ...answer, buckets, total: buckets.reduce((sum, { count }) => sum + count, 0), holidays: answer.holidays?.filter(({ date }) => date >= first && date < end),
+    pauses: answer.pauses?.filter((window) => (!window.job || window.job === job) && (!window.until || Date.parse(window.until) > Date.now())),
+  };
+}
+
 /** @param {import("../navigation.js").Page} page */
 export function open(page) {
   page.title("Calendar");
@@ -36,7 +66,10 @@ export function open(page) {
   let folded = 0; // frequent jobs that are left out
 
   const today = () => fields(Date.now(), inZone).date;
-  const first = () => (isDate(query.get("from")) ? query.get("from") ?? "" : today());
+  const monthly = () => query.get("view") === "month";
+  const anchor = () => (isDate(query.get("from")) ? query.get("from") ?? "" : today());
+  /** first is the first day that is shown or, with later, that of the view so many pages on. */
+  const first = (later = 0) => (monthly() ? monthOf(anchor(), later) : addDays(anchor(), later * shown));
   const filter = () => ({ search: query.get("search"), job: query.get("job"), fold: !query.has("frequent") && !query.has("job") });
 
   /**
@@ -55,7 +88,7 @@ export function open(page) {
   /** chosen is the day or the hour that is listed; without a choice, the first 24 hours. */
   function chosen() {
     const picked = isDate(query.get("day"));
-    const date = picked ? query.get("day") ?? "" : first();
+    const date = picked ? query.get("day") ?? "" : first() < today() && today() < first(1) ? today() : first();
     const at = picked && query.get("hour");
     const hours = at ? hourOf(date, Number(at), inZone) : null;
     if (!picked && date === today()) {
@@ -74,31 +107,36 @@ export function open(page) {
    * @param {number} [names]
    * @returns {Promise<Upcoming>}
    */
-  const request = (from, to, step, signal, names) => {
-    const length = steps[step];
-    const passed = length * Math.floor((Date.now() - from.getTime()) / length); // already over
-    const begin = new Date(from.getTime() + Math.max(0, Math.min(passed, to.getTime() - from.getTime() - length)));
-    return get("v1/upcoming", { from: begin.toISOString(), to: to.toISOString(), step, names, scope: team(), ...filter() }, signal);
-  };
+  const request = (from, to, step, signal, names) => get("v1/upcoming", { from: from.toISOString(), to: to.toISOString(), step, names, scope: team(), ...filter() }, signal);
 
   const said = h("p", { class: "soft", role: "status" });
   const turns = h("div", { class: "actions" });
+  const plan = h("div", { class: "plan" });
+  watch(() => show(plan, planButton("Plan a pause", "")), page.signal); // it needs a role, and a leader
   const bar = h("div", { class: "bar" });
   const heat = panel({
-    title: "Starts by hour", signal: page.signal, class: "heat-panel",
-    load: (signal) => request(midnight(first(), inZone), midnight(addDays(first(), shown), inZone), "1h", signal),
-    view: (answer) => {
+    title: "Starts", signal: page.signal, class: "heat-panel",
+    tools: () => [["Week", null], ["Month", "month"]].map(([label, view]) => h("button", {
+      type: "button", class: "small", "aria-pressed": String(monthly() === Boolean(view)), onclick: () => page.setQuery({ view, day: null, hour: null }, { push: true }),
+    }, label)),
+    load: async (signal) => {
+      const days = { first: first(), end: first(1), draw: monthly() ? month : map };
+      const [from, to] = [days.first, days.end].map((date) => midnight(date, inZone));
+      const answer = await request(monthly() ? from : rest(from, to, "1h"), to, "1h", signal); // a month has its past holidays too
+      return { days, answer: within(answer, days, query.get("job")) };
+    },
+    view: ({ days, answer }) => {
       folded = answer.folded ?? 0;
       drawHead();
       show(said, sentence(answer, inZone));
-      return [map(answer, { first: first(), inZone, query, address }), offTimes(answer, inZone)];
+      return [days.draw(answer, { ...days, inZone, query, address }), offTimes(answer)];
     },
   });
   const detail = panel({
     signal: page.signal, class: "detail",
     load: async (signal) => {
       const part = chosen();
-      return { part, answer: await request(part.from, part.to, "1m", signal, part.hours ? named.hour : named.day) };
+      return { part, answer: await request(rest(part.from, part.to, "1m"), part.to, "1m", signal, part.hours ? named.hour : named.day) };
     },
     view: ({ part, answer }) => [
       h("header", { class: "part" }, h("h2", null, part.title), h("span", { class: "soft" }, plural(answer.total, "start")),
@@ -120,15 +158,14 @@ export function open(page) {
   }
 
   function drawHead() {
-    const from = midnight(first(), inZone);
-    const to = midnight(addDays(first(), shown - 1), inZone);
-    /** @param {number} days */
-    const other = (days) => address({ from: addDays(first(), days) === today() ? null : addDays(first(), days), day: null, hour: null });
+    const now = monthly() ? monthOf(today()) : today();
+    /** @param {number} pages */
+    const other = (pages) => address({ from: first(pages) === now ? null : first(pages), day: null, hour: null });
     show(turns,
-      h("a", { class: "button", href: other(-shown), "aria-label": "Earlier days", "aria-disabled": first() <= today() ? "true" : null }, "‹"),
-      h("span", { class: "days" }, `${day(from, inZone)} – ${day(to, inZone)}`),
-      h("a", { class: "button", href: other(shown), "aria-label": "Later days" }, "›"),
-      first() !== today() && h("a", { class: "button", href: address({ from: null, day: null, hour: null }) }, "Today"));
+      h("a", { class: "button", href: other(-1), "aria-label": "Earlier days", "aria-disabled": first() <= today() ? "true" : null }, "‹"),
+      h("span", { class: "days" }, monthly() ? monthName(first()) : `${dateName(first())} – ${dateName(addDays(first(1), -1))}`),
+      h("a", { class: "button", href: other(1), "aria-label": "Later days" }, "›"),
+      first() !== now && h("a", { class: "button", href: address({ from: null, day: null, hour: null }) }, "Today"));
     const job = query.get("job");
     show(bar,
       h("input", {
@@ -158,10 +195,10 @@ export function open(page) {
   });
   drawHead();
   return {
-    node: h("div", { class: "calendar" }, h("header", { class: "head" }, h("div", null, h("h1", null, "Calendar"), said), turns), bar, heat.node,
+    node: h("div", { class: "calendar" }, h("header", { class: "head" }, h("div", null, h("h1", null, "Calendar"), said), turns, plan), bar, heat.node,
       h("div", { class: "columns" }, definitions("calendar", page.signal).node, definitions("pause", page.signal).node), detail.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
-      const days = (/** @type {URLSearchParams} */ of) => ["from", "search", "job", "frequent"].map((name) => of.get(name) ?? "").join("\n");
+      const days = (/** @type {URLSearchParams} */ of) => ["view", "from", "search", "job", "frequent"].map((name) => of.get(name) ?? "").join("\n");
       const same = days(now) === days(query);
       query = now;
       drawHead();

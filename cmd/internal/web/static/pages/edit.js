@@ -1,4 +1,4 @@
-// The editor of jobs, calendars, pauses and resources: saving, deleting, and resolving conflicts.
+// The editor of jobs, calendars, pauses, resources and scopes: saving, deleting, and resolving conflicts.
 
 import { run } from "../actions.js";
 import { get, pathOf, Problem, request } from "../api.js";
@@ -9,11 +9,13 @@ import { editor } from "../edit/editor.js";
 import { preview } from "../edit/preview.js";
 import { templates } from "../edit/templates.js";
 import { testRun } from "../edit/test.js";
+import { readOnly } from "../edit/view.js";
 import { subscribe } from "../live.js";
 import { go, team } from "../navigation.js";
 import { notifyBoxes } from "../notifications.js";
 import { action, empty, jobAddress, newAddress, sections, time } from "../parts.js";
 import { rehearse } from "../rehearse/form.js";
+import { identified, may } from "../state.js";
 
 /** @typedef {{text: string, began: Definition}} Draft */
 /** @typedef {{kind: string, name: string}} Subject what is edited; a new one has no name */
@@ -25,18 +27,32 @@ export async function open(page) {
   const kind = kinds.find((one) => page.params[one]) ?? subjectOf(templates[page.query.get("template") ?? ""]?.[1] ?? "").kind;
   const subject = { kind, name: page.params[kind] ?? "" };
   page.title(subject.name ? `Edit ${subject.name}` : `New ${kind}`);
+  /** @type {Definition} */
   let began;
+  /** @type {import("../../api").NamedView | false} */
+  let view;
   try {
-    began = await initialText(subject, page.query, page.signal);
+    [began, view] = await Promise.all([initialText(subject, page.query, page.signal), kind !== "job" && subject.name !== "" && get(pathOf(kind, subject.name), null, page.signal), identified]);
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 404) throw error;
     return { node: h("div", null, h("h1", null, subject.name || page.query.get("copy")), empty(`There is no ${kind} with this name.`, h("a", { href: newAddress(kind) }, "Create one"))) };
   }
-  return { node: form(page, subject, began) };
+  const needed = needs(subject, view ? view.definition.scope || "*" : undefined);
+  if (!view || may(needed.role, needed.scope)) return { node: form(page, subject, began) };
+  page.title(subject.name);
+  return { node: readOnly(view, began.text, needed) };
 }
 
 /** home is the page that shows a definition, or lists those of its kind. */
 const home = (/** @type {Subject} */ { kind, name }) => (kind === "job" && name ? jobAddress(name) : `#/${sections[kind]}`);
+
+/**
+ * needs returns the role that saving takes. Without a name, it is also that of deleting.
+ * @param {Subject} subject
+ * @param {string} [scope] to which it belongs, if that is known
+ * @returns {{role: import("../state.js").Role, scope?: string}}
+ */
+const needs = ({ kind, name }, scope) => (kind === "scope" ? { role: "admin", scope: name || "*" } : { role: "write", scope });
 
 /**
  * subjectOf reads what a text defines. Without a name, it is taken for a job.
@@ -47,7 +63,7 @@ function subjectOf(text) {
   for (const kind of kinds) {
     const key = kind === "job" ? "name" : kind;
     const name = new RegExp(String.raw`^(?:${key}|[\s{,]*"${key}"):\s*["']?([^\s"',#]+)`, "m").exec(text)?.[1];
-    if (name) return { kind, name };
+    if (name && !(kind === "scope" && /^(schedule|command|executor|needs|jobs):/m.test(text))) return { kind, name }; // else it is a job's scope
   }
   return { kind: "job", name: "" };
 }
@@ -83,7 +99,7 @@ function form(page, subject, began) {
   let saved = false;
   const notes = h("div", { class: "meanwhile" });
 
-  const field = editor({ text: kept?.text ?? began.text, typed(text) {
+  const field = editor({ signal: page.signal, text: kept?.text ?? began.text, typed(text) {
     result.typed(text);
     test.typed(text);
     news.read(text, !isList(text));
@@ -174,7 +190,7 @@ function form(page, subject, began) {
     else show(notes, h("p", { class: "banner amber", role: "status" }, `${subject.name} has changed since you opened it. `, action({ label: "Show", class: "small", role: "read", act: resolveConflict })));
   }, page.signal);
 
-  const saving = action({ label: "Save", class: "primary", role: "write", act: save });
+  const saving = action({ label: "Save", class: "primary", ...needs(subject), act: save });
   saving.title ||= "Ctrl S";
   const testing = action({ label: "Test run", role: "write", act() {
     if (isList(field.text())) throw new Error("A test run takes one job, and this text has several.");
@@ -196,16 +212,17 @@ function form(page, subject, began) {
     } }, "Discard")));
   }
   result.validate(field.text());
+  requestAnimationFrame(() => document.querySelector(".templates [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" })); // a phone shows only some
   const chosen = page.query.get("template") ?? "";
   return h("div", { class: "edit" },
     h("div", { class: "head" }, h("div", null, h("h1", null, subject.name ? ["Edit ", h("a", { href: home(subject) }, subject.name)] : `New ${subject.kind}`)),
       h("div", { class: "actions" }, h("a", { class: "button", href: home(subject) }, "Cancel"),
-        h("button", { type: "button", title: "Compare tomorrow with and without this change; nothing is started", onclick: () => rehearse(field.text()) }, "Rehearse it"),
-        isJob ? testing : subject.name && action({ label: "Delete", class: "danger", role: "write", act: remove }), saving)),
+        subject.kind !== "scope" && h("button", { type: "button", title: "Compare tomorrow with and without this change; nothing is started", onclick: () => rehearse(field.text()) }, "Rehearse it"),
+        isJob ? testing : subject.name && (subject.kind !== "scope" || may("admin", "*")) && action({ label: "Delete", class: "danger", ...needs({ ...subject, name: "" }), act: remove }), saving)),
     !subject.name && !page.query.has("copy") && !page.query.has("yaml") && h("div", { class: "templates", role: "navigation", "aria-label": "Templates" },
       Object.entries(templates).map(([key, [name, text]]) => sections[subjectOf(text).kind] === sections[subject.kind] && h("a", { class: "button small", href: newAddress(subject.kind, key), "aria-current": key === chosen ? "true" : null }, name))),
     notes,
-    h("div", { class: "halves" }, h("div", null, field.node, h("p", { class: "soft keys-line", id: "editor-keys" }, h("kbd", null, "Ctrl S"), " saves, ", isJob && [h("kbd", null, "Ctrl Enter"), " tests, "], h("kbd", null, "Tab"), " indents, ", h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the editor"), isJob && news.node),
+    h("div", { class: "halves" }, h("div", null, field.node, h("p", { class: "soft keys-line", id: "editor-keys" }, h("kbd", null, "Ctrl Space"), " suggests, ", h("kbd", null, "Ctrl S"), " saves, ", isJob && [h("kbd", null, "Ctrl Enter"), " tests, "], h("kbd", null, "Tab"), " indents, ", h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the editor"), isJob && news.node),
       h("div", { class: "aside" }, test.node, result.node)));
 }
 

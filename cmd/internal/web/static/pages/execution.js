@@ -5,6 +5,7 @@ import { get, jobPath, post } from "../api.js";
 import { confirm, toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { course } from "../executions/attempts.js";
+import { starter } from "../executions/origin.js";
 import { runsOf } from "../job/runs.js";
 import { go } from "../navigation.js";
 import { plain } from "../output/ansi.js";
@@ -19,12 +20,13 @@ import { instant, plural, span } from "../time.js";
 /** @typedef {import("../../api").Why} Why */
 /** @typedef {import("../../api").Execution & {job_version?: number, retry_at?: string, children?: {job_name: string, execution: string}[]}} Part */
 /** @typedef {import("../job/runs.js").Run} Run */
-/** @typedef {{before: Run[], next: Run[], zone?: string}} Around runs of the job beside this one, the nearest first, and the job's zone */
+/** @typedef {{before: Run[], next: Run[], zone?: string, params?: string[]}} Around runs of the job beside this one, the nearest first, the job's zone, and its parameters in order */
 /** @typedef {{parts: Part[], why: Why | null, part: Part}} Loaded */
 
+/** causes has a label for each cause, and for each kind of trigger. */
 const causes = /** @type {Record<string, string>} */ ({
   scheduled: "Its schedule", catch_up: "Its schedule, caught up", manual: "Run by hand", chain: "Another job has ended", backfill: "Run by hand for the past", boot: "Its member has started",
-  booking: "A booking", repair: "A repair",
+  booking: "A booking", repair: "A repair", ping: "A ping, while it was not due", webhook: "A webhook", file: "A file", message: "A message",
 });
 
 /**
@@ -70,7 +72,7 @@ export function open(page) {
     view: () => !loaded ? empty(`There is no execution ${id}, or it is no longer kept.`, h("a", { href: "#/executions" }, "See the latest")) : [
       head(loaded, id, around),
       facts(loaded, around),
-      values(loaded.part),
+      values(loaded.part, around?.params),
       (loaded.why?.members?.length ?? 0) > 0 && members(/** @type {Why} */ (loaded.why)),
       loaded.part.state !== "skipped" && course(loaded.parts, {
         chosen: loaded.part, all, address: (n) => `${executionAddress(/** @type {Loaded} */ (loaded).part.job_name, id)}?slot=${n}`,
@@ -86,9 +88,9 @@ export function open(page) {
     const [before, next, job] = await Promise.all([
       get("v1/executions", { job: x.job_name, before: id, limit: 20, ...ran }, page.signal),
       get(jobPath(x.job_name, "/executions"), { _sort: "id", _order: "ASC", _start: 0, _end: 8, from: x.created_at, ...ran }, page.signal),
-      get(jobPath(x.job_name), { fields: "timezone" }, page.signal).catch(() => null), // it may be deleted
+      get(jobPath(x.job_name), { fields: "timezone,params" }, page.signal).catch(() => null), // it may be deleted
     ]).catch(() => [[], [], null]);
-    around = { before: runsOf(before), next: runsOf(next).filter((other) => Number(other.id) > Number(id)), zone: job?.timezone };
+    around = { before: runsOf(before), next: runsOf(next).filter((other) => Number(other.id) > Number(id)), zone: job?.timezone, params: Object.keys(job?.params ?? {}) };
     about.redraw();
   }
 
@@ -166,7 +168,7 @@ function head(loaded, id, around) {
           toast("Cancelling.");
         },
       }),
-      repairable && (failed || Boolean(part.children?.length)) && action({ label: failed ? "Retry" : "Retry what failed after it", role: "run", act: async () => (await repairs()).retry(parts) }),
+      repairable && (failed || Boolean(part.children?.length)) && action({ label: failed ? "Retry" : "Retry what failed after it", role: "run", class: failed ? "primary" : "", act: async () => (await repairs()).retry(parts) }),
       repairable && failed && action({ label: "Mark as done", role: "run", act: async () => (await repairs()).markDone(part) }),
       action({ label: open ? "Run another" : "Run again", role: "run", act: async () => { const next = await run(job, id); if (next) go(executionAddress(job, next)); } })));
 }
@@ -188,8 +190,8 @@ function facts({ part, parts }, around) {
   const links = (/** @type {{job_name: string, execution: string, outcome?: string}[]} */ all) => all.map((x) => h("a", { href: executionAddress(x.job_name, x.execution) }, `${x.job_name} ${x.execution}`, x.outcome && h("span", { class: "soft" }, ` ${x.outcome}`)));
   /** @type {[string, Child][]} */
   const loaded = [
-    ["Cause", [part.marked ? "Marked as done" : causes[part.cause] ?? part.cause, part.by && part.by !== "anonymous" && ` by ${part.by}`]],
-    ["Started by", part.source],
+    ["Cause", part.marked ? "Marked as done" : causes[part.trigger ?? part.cause] ?? part.cause],
+    [part.marked ? "Marked by" : "Started by", starter(part)],
     ["Key", part.booking && h("code", null, part.booking)],
     ["Repairs", part.repairs && links([{ job_name: job, execution: part.repairs }])],
     ["Repaired by", part.repaired_by && links([{ job_name: job, execution: part.repaired_by }])],
@@ -199,7 +201,7 @@ function facts({ part, parts }, around) {
     ["After", part.parents?.length && links(part.parents)],
     ["Chain started by", part.root && part.root !== String(part.group) && !part.parents?.some((x) => x.execution === part.root) && h("a", { href: `#/executions/${part.root}` }, `execution ${part.root}`)],
     ["Triggered", part.children?.length && links(part.children)],
-    [part.skipped_to ? "Due from" : "Due", due && [at(due), part.skipped_to && [" to ", at(part.skipped_to), ` (${plural(part.skips ?? 1, "time")})`]]],
+    [part.skipped_to ? "Due from" : part.trigger ? "Arrived" : "Due", due && [at(due), part.skipped_to && [" to ", at(part.skipped_to), ` (${plural(part.skips ?? 1, "time")})`]]],
     ["Created", (!begun || begun.getTime() - new Date(part.created_at).getTime() > 1000) && at(part.created_at)],
     ["Started", begun && [at(begun), lateBy >= 1 && h("span", { class: "amber" }, ` ${span(lateBy)} late`)]],
     ["Ended", begun && instant(part.finished_at) && at(part.finished_at)],
@@ -216,8 +218,10 @@ const sources = /** @type {Record<string, string>} */ ({ given: "given", root: "
 /**
  * values lists the parameters that it got, with their sources, and the results that it hands on.
  * @param {Part} part
+ * @param {string[]} [order] of the parameters
  */
-function values({ values: got = [], results = {} }) {
+function values({ values: all = [], results = {} }, order = []) {
+  const got = [...all].sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
   /** @type {(title: string, rows: [name: string, text: string, source?: Child][]) => Child} */
   const list = (title, rows) => rows.length > 0 && h("section", { class: "panel framed" }, h("header", null, h("h2", null, title)), h("div", { class: "body" },
     h("dl", { class: "facts" }, rows.map(([name, text, source]) => [h("dt", null, name), h("dd", null, h("code", null, text), " ", h("span", { class: "soft" }, source))]))));

@@ -5,14 +5,18 @@ import { confirm, toast } from "../dialog.js";
 import { h, show } from "../dom.js";
 import { clear, filterOf, pastFilter, periodOf, states } from "../executions/filter.js";
 import { byJob, feed, isLive } from "../executions/list.js";
+import { chosenValues, origin } from "../executions/origin.js";
 import { panel } from "../panel.js";
-import { action, badge, causes, empty, executionAddress, jobAddress, lasting, reasonText, time } from "../parts.js";
+import { action, badge, empty, executionAddress, isBad, jobAddress, lasting, reasonText, time } from "../parts.js";
 import { plural, span, when } from "../time.js";
 
 /** @typedef {import("../executions/list.js").Run} Run */
 
 /** rowsAtOnce is how many rows are drawn at a time. */
 const rowsAtOnce = 100;
+
+/** @param {Run} run */
+const isRetriable = (run) => isBad(run) && !run.part.repaired_by;
 
 /** @param {import("../navigation.js").Page} page */
 export function open(page) {
@@ -42,7 +46,7 @@ export function open(page) {
         h("h1", null, verdict(shown, query, all.more)),
         shown.length > 0 && h("div", { class: "panel framed by-job" }, h("div", { class: "body" },
           byJob(shown, { ...shownPeriod(shown), all: allJobs, more: () => { allJobs = true; list.redraw(); } }))),
-        h("div", { class: "executions-news", role: "status" }, fresh > 0 && h("button", { class: "small", onclick: renew }, `Show ${fresh} new`), cancelChosen()),
+        h("div", { class: "executions-news", role: "status" }, fresh > 0 && h("button", { class: "small", onclick: renew }, `Show ${fresh} new`), cancelChosen(), retryChosen()),
         shown.length > 0 ? h("ul", { class: "rows all-runs", onpointerleave: () => fresh > 0 && renew() }, shown.slice(0, rows).map((run) => row(run, chosen, list.redraw))) : nothing(),
         (shown.length > rows || all.more) && action({ label: "Older", role: "read", class: "older", act: older }),
       ];
@@ -82,6 +86,14 @@ export function open(page) {
     return runs.length > 0 && action({ label: `Cancel ${plural(runs.length, "execution")}`, role: "run", class: "danger small", act: async () => {
       await cancel(runs);
       chosen.clear();
+      list.redraw();
+    } });
+  }
+
+  function retryChosen() {
+    const runs = all.runs.filter((run) => chosen.has(run.id) && isRetriable(run));
+    return runs.length > 0 && action({ label: `Retry ${plural(runs.length, "execution")}`, role: "run", class: "primary small", act: async () => {
+      if (await (await import("../executions/repair.js")).retryAll(runs.map((run) => run.id).reverse())) chosen.clear();
       list.redraw();
     } });
   }
@@ -139,9 +151,10 @@ async function cancel(runs) {
 function row(run, chosen, redraw) {
   const { part, job, id } = run;
   const why = !isLive(run) ? reasonText(part) : part.retry_at ? ["retries ", time(part.retry_at, { ago: true })] : part.waits_for ?? "";
-  const cause = part.cause !== "scheduled" && [causes[part.cause], part.date && ` for ${part.date}`];
+  const cause = part.cause !== "scheduled" && origin(part);
+  const values = chosenValues(part);
   return h("li", { "data-key": id, "data-row": true },
-    isLive(run) ? h("input", {
+    isLive(run) || isRetriable(run) ? h("input", {
       type: "checkbox", checked: chosen.has(id), "aria-label": `Select ${job} ${id}`,
       onchange: (/** @type {Event} */ event) => {
         if (/** @type {HTMLInputElement} */ (event.target).checked) chosen.add(id);
@@ -152,7 +165,7 @@ function row(run, chosen, redraw) {
     h("a", { href: executionAddress(job, String(id)), "aria-label": `Execution ${id} of ${job}` }, time(new Date(run.from))),
     h("a", { class: "of-job", href: jobAddress(job) }, job),
     h("span", null, badge(run.state, (part.skips ?? 0) > 1 ? `skipped ${plural(part.skips ?? 0, "time")}` : undefined)),
-    h("span", { class: "why" }, why, why && cause && " · ", cause),
+    h("span", { class: "why" }, why, why && cause && " · ", cause, values && [" ", values]),
     h("span", { class: "soft member" }, run.parts > 1 ? plural(run.parts, "member") : part.node_name),
     h("span", { class: "end" }, part.attempts?.length ? (isLive(run) ? lasting(new Date(run.from)) : span((run.to - run.from) / 1000)) : ""));
 }

@@ -1,4 +1,4 @@
-// A job: is it healthy, when does it run, what changed?
+// A job: its state and its history first, and beside them what is ahead.
 
 import { get, jobPath, Problem } from "../api.js";
 import { h, show } from "../dom.js";
@@ -12,18 +12,20 @@ import { chart, ran, runsOf } from "../job/runs.js";
 import { versions } from "../job/versions.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
-import { copy, empty, isBad, isOpen, jobAddress, scopeOf } from "../parts.js";
-import { subject, watch } from "../state.js";
-import { plural, zone } from "../time.js";
+import { copy, empty, forWriters, isBad, isOpen, jobAddress, scopeOf } from "../parts.js";
+import { cluster, subject, watch } from "../state.js";
+import { zone } from "../time.js";
 import { yaml } from "../yaml.js";
 
-/** @typedef {import("../../api").Job} Job */
 /** @typedef {import("../job/head.js").Summary} Summary */
 /** @typedef {import("../../api").Execution} Execution */
 /** @typedef {import("../navigation.js").Opened & {redraw?: () => void}} Tab redraw is called when the job's zone and scope become known */
 
 /** tail is how much of a failed run's output is read, in bytes: enough for its last lines. */
 const tail = 2000;
+
+/** charted is the fewest runs that get a chart: for fewer, the history says it all. */
+const charted = 3;
 
 const tabs = /** @type {[string, string][]} */ ([["", "History"], ["why", "Did it run?"], ["versions", "Versions"], ["definition", "Definition"]]);
 
@@ -33,9 +35,11 @@ export function open(page) {
   page.title(name);
   const rest = h("div", { hidden: true });
 
+  /** @type {string[]} the jobs whose runs can end what this one needs attention for */
+  let related = [];
   /** @type {ReturnType<typeof panel>} */
   const top = panel({
-    signal: page.signal, when: (digest) => digest.cluster || touches(digest, name), class: "job-head",
+    signal: page.signal, when: (digest) => digest.cluster || [name, ...related].some((job) => touches(digest, job)), class: "job-head",
     load: async (signal) => {
       try {
         return await summarize(name, signal);
@@ -47,29 +51,36 @@ export function open(page) {
     view: (/** @type {Summary | null} */ summary) => {
       rest.hidden = !summary;
       if (!summary) return gone(name);
+      related = summary.attention.flatMap((a) => [a.job, a.cure.job]);
       page.title(summary.job.displayname || name);
       if (zone.job !== zoneOf(summary.job) || subject.scope !== scopeOf(summary.job)) {
         zone.job = zoneOf(summary.job);
         subject.scope = scopeOf(summary.job);
         for (const part of [due, notices, booked, ...Object.values(opened)]) part.redraw?.();
       }
-      show(chartBody, chart(runsOf(summary.runs).slice(0, 20), name));
+      const runs = runsOf(summary.runs).slice(0, 20);
+      lastRuns.hidden = runs.length < charted;
+      show(chartBody, !lastRuns.hidden && chart(runs, name));
       return head(summary, () => top.refresh());
     },
   });
 
   const chartBody = h("div", { class: "body" });
+  const lastRuns = h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Last runs")), chartBody);
+  /** @type {ReturnType<typeof panel>} */
   const due = panel({
     title: "Due next", signal: page.signal, tools: () => h("a", { href: "#/rehearse" }, "What happens tomorrow?"), when: (digest) => digest.cluster || touches(digest, name),
     load: (signal) => Promise.all([get(jobPath(name), null, signal), get(jobPath(name, "/next"), { count: 10 }, signal)]),
-    view: ([job, next]) => [next.length ? dueTimes(next, zoneOf(job)) : notDue(job), job.schedule && dueActions(job, next.length > 0)],
+    view([job, next]) {
+      due.node.hidden = !job.schedule || job.schedule === "@manually" || Boolean(job.parent_job); // the head says what starts it
+      return [next.length ? dueTimes(next, zoneOf(job)) : empty(job.disabled ? "The job is disabled." : "It has no due time ahead."), dueActions(job, next.length > 0)];
+    },
   });
   const [notices, booked] = [outlook(page, name), bookings(page, name)];
-  rest.append(notices.node, h("div", { class: "columns" }, h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Last runs")), chartBody), due.node), booked.node, chain(page, name).node);
-
   const strip = h("div", { class: "tabs", role: "navigation", "aria-label": "About this job" });
   const holder = h("div", { class: "body" });
-  rest.append(h("section", { class: "panel framed" }, strip, holder));
+  rest.append(notices.node, h("div", { class: "job-parts" },
+    h("section", { class: "panel framed" }, strip, holder), h("div", { class: "job-side" }, due.node, booked.node, lastRuns), chain(page, name).node));
   /** @type {Record<string, Tab>} */
   const opened = {};
   const makers = /** @type {Record<string, () => Tab>} */ ({
@@ -85,6 +96,11 @@ export function open(page) {
     if (holder.firstChild !== opened[tab].node) holder.replaceChildren(opened[tab].node);
   }
   queryChanged(page.query);
+  let known = "";
+  watch(() => { // waits, triggers and notifications change without an event
+    const now = [...cluster.overview?.attention ?? [], ...cluster.overview?.acknowledged ?? []].filter((a) => a.job === name || a.stranded?.includes(name)).map((a) => a.kind + Boolean(a.acknowledged)).join();
+    if (known !== (known = now)) top.refresh();
+  }, page.signal);
   watch(() => page.signal.aborted || [top, due, notices, booked].forEach((part) => part.redraw()), page.signal); // the leader, the pause and the cluster's zone show here
   return { node: h("div", { class: "job" }, top.node, rest), queryChanged };
 }
@@ -98,9 +114,10 @@ export function open(page) {
 async function summarize(name, signal) {
   /** @type {(query: Record<string, unknown>) => Promise<Execution[]>} */
   const executions = (query) => get(jobPath(name, "/executions"), query, signal);
-  const [job, runs, newest, now] = await Promise.all([
+  const [job, runs, newest, now, attention] = await Promise.all([
     get(jobPath(name), null, signal), executions({ limit: 20, state: ran, output_size_limit: 1 }), executions({ limit: 1, output_size_limit: tail }),
-    get(jobPath(name), { fields: "failing" }, signal).catch(() => null), // an older release does not know it
+    get(jobPath(name), { fields: "failing,command" }, signal).catch(() => null), // an older release does not know it
+    get("v1/attention", { job: name }, signal).catch(() => []), // likewise
   ]);
   const ended = runsOf(runs).find((run) => !isOpen(run));
   /** @type {Execution[]} */
@@ -108,23 +125,12 @@ async function summarize(name, signal) {
   if (ended && isBad(ended)) {
     parts = String(newest[0]?.group) === ended.id ? newest : await get(`v1/executions/${ended.id}`, { output_size_limit: tail }, signal).catch(() => []); // it may be gone
   }
-  return { job, runs, last: newest[0], failure: parts.find(isBad), failing: now?.failing ?? undefined };
+  return { job, runs, last: newest[0], failure: parts.find(isBad), failing: now?.failing ?? undefined, command: now?.command, attention };
 }
 
 /** @param {string} name */
 const gone = (name) => [h("h1", null, name), empty("There is no job with this name. It may have been deleted or renamed.",
-  h("a", { href: `#/jobs?search=${encodeURIComponent(name)}` }, "Search for it"), " · ", h("a", { href: "#/new" }, "Create a job"))];
-
-/** @param {Job} job */
-function notDue(job) {
-  if (job.disabled) return empty("The job is disabled.");
-  const parents = job.needs?.length ? job.needs.map((need) => need.job) : job.parent_job ? [job.parent_job] : [];
-  if (parents.length) {
-    const [named, more] = [parents.slice(0, 8), parents.length - 8];
-    return empty(["It runs after ", named.map((parent, i) => [i > 0 && ", ", h("a", { href: jobAddress(parent) }, parent)]), more > 0 && ` and ${plural(more, "other")}`, "."]);
-  }
-  return empty(job.triggers?.length ? "It runs when it is triggered." : "It only runs by hand.");
-}
+  h("a", { href: `#/jobs?search=${encodeURIComponent(name)}` }, "Search for it"), forWriters(h("span", null, " · ", h("a", { href: "#/new" }, "Create a job"))))];
 
 /**
  * definition is the text that a person edits.

@@ -8,14 +8,14 @@ import { bulk, selection } from "../jobs/selection.js";
 import { subscribe } from "../live.js";
 import { go, team } from "../navigation.js";
 import { panel } from "../panel.js";
-import { action, empty } from "../parts.js";
+import { action, empty, forWriters } from "../parts.js";
 import { hindrance, me, watch } from "../state.js";
 import { plural } from "../time.js";
 
 /** @typedef {import("../jobs/list.js").Row} Row */
 
 /** fields are what a row shows. */
-const fields = "name,displayname,schedule,schedule_text,timezone,owner,disabled,status,next,last_success,last_error,labels,scope,metadata,executor,recent,running,waiting";
+const fields = "name,displayname,schedule,schedule_text,timezone,owner,disabled,status,next,paused_by,paused_from,pause_cause,last_success,last_error,labels,scope,metadata,executor,recent,running,waiting,attention";
 
 /** pause is the shortest time between two refreshes, in milliseconds. */
 const pause = 2000;
@@ -44,7 +44,12 @@ export function open(page) {
     const found = await get("v1/jobs", { fields, search: name, _start: 0, _end: lookedThrough }, signal);
     return found.find((/** @type {Row} */ row) => row.name === name) ?? (found.length < lookedThrough ? null : drawn.get(name)?.row ?? null);
   });
-  const chosen = selection(() => list.rows.filter((row) => !row.gone).map((row) => row.name), () => draw());
+  const shown = () => list.rows.filter((row) => !row.gone).map((row) => row.name);
+  const chosen = selection(shown, () => draw());
+
+  /** listed is the filter of the rows. While another one loads, they are neither counted nor acted on. */
+  let listed = String(filterOf(query));
+  const stale = () => listed !== String(filterOf(query));
 
   /** selected is the filter with the team, both for the list and for actions on all of it. */
   const selected = () => {
@@ -99,12 +104,12 @@ export function open(page) {
   }
 
   function draw() {
-    const filtered = String(filterOf(query)) !== "";
-    show(count, filtered ? `${plural(list.total, "job")} ${list.total === 1 ? "matches" : "match"}` : plural(list.total, "job"));
+    const filtered = listed !== "";
+    show(count, stale() ? "Searching…" : filtered ? `${plural(list.total, "job")} ${list.total === 1 ? "matches" : "match"}` : plural(list.total, "job"));
     const none = list.rows.length === 0;
     const all = !none && list.rows.every((row) => row.gone || chosen.has(row.name));
     head.hidden = none;
-    bar.hidden = count.hidden = none && !filtered;
+    bar.hidden = count.hidden = none && !filtered && !stale();
     show(head,
       h("label", { class: "pick" }, h("input", { type: "checkbox", "aria-label": "Select all jobs shown", checked: all, onclick: () => (all ? chosen.clear() : chosen.page()) })),
       sorts.map(([text, name, first]) => {
@@ -126,7 +131,7 @@ export function open(page) {
   function drawMarked() {
     const names = chosen.names;
     const n = chosen.all ? list.total : names.length;
-    marked.hidden = n === 0;
+    marked.hidden = n === 0 || stale();
     const jobs = chosen.all ? { names: list.rows.map((row) => row.name), filter: String(selected()), count: n } : { names, count: n };
     const whole = !chosen.all && list.total > list.rows.length && list.rows.every((row) => row.gone || chosen.has(row.name));
     /** @param {import("../jobs/selection.js").Action} what @param {string} label @param {import("../state.js").Role} role */
@@ -137,7 +142,7 @@ export function open(page) {
     show(marked, n > 0 && [
       h("b", { role: "status" }, chosen.all ? `All ${plural(n, "job")} selected` : `${n} selected`),
       whole && h("button", { type: "button", class: "small", onclick: chosen.everything }, `Select all ${plural(list.total, "job")}${String(filterOf(query)) ? " that match" : ""}`),
-      h("div", { class: "does" }, button("run", "Run", "run"), button("enable", "Enable", "write"), button("disable", "Disable", "write"), button("delete", "Delete", "write")),
+      h("div", { class: "does" }, button("run", "Run", "run"), list.rows.some((row) => chosen.has(row.name) && row.attention?.some((/** @type {import("../../api").Attention} */ a) => a.cure.action === "retry")) && button("retry", "Retry", "run"), button("enable", "Enable", "write"), button("disable", "Disable", "write"), button("delete", "Delete", "write")),
       h("button", { type: "button", class: "plain", "aria-label": "Clear selection", onclick: chosen.clear }, "×"),
     ]);
   }
@@ -149,9 +154,13 @@ export function open(page) {
   const table = panel({
     signal: page.signal, class: "framed jobs-list",
     load: async (signal) => {
+      const [filter, former] = [String(filterOf(query)), shown()];
       if (rebuild || !list.rows.length) await list.load(signal, same);
       else await list.refresh(...inSight(rows), signal);
       rebuild = same = false;
+      if (filter === listed) return;
+      listed = filter;
+      chosen.follow(former);
     },
     view: () => {
       draw();
@@ -177,7 +186,7 @@ export function open(page) {
     renewing = false;
     if (behind && !page.signal.aborted) renew();
   }
-  subscribe((digest) => (digest.more || digest.jobs.length > 0 || digest.executions.some((x) => drawn.has(x.job_name))) && renew(), page.signal);
+  subscribe((digest) => (digest.more || digest.cluster || digest.jobs.length > 0 || digest.executions.some((x) => drawn.has(x.job_name))) && renew(), page.signal);
   page.signal.addEventListener("abort", () => near.disconnect());
 
   const rights = () => hindrance("run") + JSON.stringify(me.roles);
@@ -188,7 +197,7 @@ export function open(page) {
       for (const known of drawn.values()) known.row = null;
       drawRows();
     }
-    show(create, action({ label: "New job", role: "write", class: "primary", act: () => go("#/new") }));
+    show(create, forWriters(action({ label: "New job", role: "write", class: "primary", act: () => go("#/new") }), team() || undefined));
     drawMarked();
   }, page.signal);
   show(bar, filters(page, query));

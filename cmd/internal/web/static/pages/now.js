@@ -1,13 +1,14 @@
 // The overview: what is wrong, and what is running, waiting and due next.
 
 import { get } from "../api.js";
+import { kinds } from "../attention.js";
 import { density, scale } from "../density.js";
 import { h, show } from "../dom.js";
 import { team } from "../navigation.js";
-import { failing, trend } from "../now/failures.js";
+import { needingAttention } from "../now/attention.js";
+import { trend } from "../now/trend.js";
 import { panel } from "../panel.js";
 import { dueIn, empty, executionAddress, jobAddress, lasting, time } from "../parts.js";
-import { withoutUnplaced } from "../phrases.js";
 import { cluster, others, watch } from "../state.js";
 import { clock, digits, plural } from "../time.js";
 
@@ -22,7 +23,7 @@ export function open(page) {
   page.title("Now");
   const verdict = h("section", { class: "verdict" });
   const course = h("section", { class: "panel framed wide trend", hidden: true });
-  const failed = failing(page.signal);
+  const attention = needingAttention(page.signal);
   const figures = h("section", { class: "figures" });
   watch(() => {
     if (page.signal.aborted) return;
@@ -31,7 +32,7 @@ export function open(page) {
     else show(verdict, h("h1", { class: "soft", "aria-busy": error ? null : "true" }, error ? "The state of the cluster is unknown." : "Checking…"));
     show(course, overview && trend(overview));
     course.hidden = !course.firstChild;
-    failed.update(overview);
+    attention.update(overview);
     show(figures, overview && !overview.jobs_unknown && counts(overview));
   }, page.signal);
 
@@ -68,7 +69,7 @@ export function open(page) {
   watch(next.redraw, page.signal); // it lists due times of the overview
   const minute = setInterval(() => document.hidden || next.refresh(), 60_000);
   page.signal.addEventListener("abort", () => clearInterval(minute));
-  return { node: h("div", { class: "now" }, verdict, course, failed.node, figures, h("div", { class: "columns" }, running.node, waiting.node, next.node)) };
+  return { node: h("div", { class: "now" }, verdict, attention.node, course, figures, h("div", { class: "columns" }, running.node, waiting.node, next.node)) };
 }
 
 /**
@@ -77,28 +78,26 @@ export function open(page) {
  * @param {Overview} o
  */
 function drawVerdict(node, o) {
-  const unplaced = o.unplaced_jobs ?? [];
+  const counted = Object.keys(kinds).flatMap((kind) => {
+    const [n, [, one, several]] = [o.attention_kinds?.[kind] ?? 0, kinds[kind]];
+    const only = o.attention?.find((a) => a.kind === kind || (kind === "stranded" && a.stranded));
+    return n === 0 ? [] : [n > 1 ? `${n} jobs ${several}` : `${only ? `job ${only.kind === kind ? only.job : only.stranded?.[0]}` : "1 job"} ${one}`];
+  });
   const parts = [
     !o.leader && "there is no leader",
     o.failed.length > 0 && (o.failed.length === 1 ? `member ${o.failed[0]} does not answer` : `${o.failed.length} members do not answer`),
-    o.all_failed_jobs > 0 && (o.all_failed_jobs === 1 ? `job ${o.failed_jobs[0]?.job} is failing` : `${o.all_failed_jobs} jobs are failing`),
-    unplaced.length > 0 && `${plural(o.all_unplaced_jobs ?? unplaced.length, "job")} found no member`,
-    o.stuck.length > 0 && `${plural(o.stuck.length, "execution")} ${o.stuck.length === 1 ? "has" : "have"} waited too long`,
+    ...counted.length > 2 ? [`${digits(o.all_attention)} jobs need attention`] : counted,
     o.behind.length > 0 && `${plural(o.behind.length, "server")} ${o.behind.length === 1 ? "is" : "are"} behind`,
     o.schedule_paused && "the schedule is paused",
   ].filter(Boolean).map(String);
   const sentence = parts.length > 1 ? `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` : parts[0] ?? "";
-  const problems = [
-    ...others(o),
-    ...unplaced.map(({ job, why }) => [h("a", { href: jobAddress(job) }, job), ` did not run at its last due time: ${why}`]),
-    (o.all_unplaced_jobs ?? 0) > unplaced.length && h("a", { href: "#/jobs?status=unplaced" }, "All jobs that found no member"),
-    ...o.stuck.map((x) => [h("a", { href: executionAddress(x.job, x.execution) }, `${x.job} ${x.execution}`), " has waited for ", lasting(x.since), `: ${withoutUnplaced(x.why)}`]),
-  ].filter(Boolean);
+  const problems = others(o);
   const minor = problems.length === 1 ? "One thing needs attention." : "Some things need attention.";
   const [kind, text] = parts.length ? ["bad", `${sentence[0].toUpperCase()}${sentence.slice(1)}.`] : problems.length ? ["amber", minor]
-    : cluster.error && cluster.at ? ["soft", `All was well at ${clock(cluster.at)}.`] : ["good", "All is well."];
+    : cluster.error && cluster.at ? ["soft", `All was well at ${clock(cluster.at)}.`] : ["good", o.all_acknowledged ? "Nothing new needs attention." : "All is well."];
   show(node,
     h("h1", { class: kind }, text),
+    counted.length > 2 && h("p", null, Object.keys(kinds).filter((kind) => o.attention_kinds?.[kind]).map((kind) => `${digits(o.attention_kinds?.[kind] ?? 0)} ${kinds[kind][0]}`.replaceAll(" ", "\u00a0")).join(" · ")),
     h("p", { class: "soft" }, o.leader ? [o.leader, " has led since ", time(o.since), ". "] : null,
       plural(o.members, "member"), ", ", plural(o.servers, "server"), o.no_spare && o.servers > 1 ? "; if one more server fails, there can be no leader" : "", "."),
     o.jobs === 0 && !o.jobs_unknown && h("p", null, "There are no jobs yet. ", h("a", { href: "#/jobs" }, "Get started")),

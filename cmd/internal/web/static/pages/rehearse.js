@@ -23,7 +23,7 @@ export async function open(page) {
   const results = h("div", { "aria-live": "polite" });
   /** @type {AbortController | null} */
   let asked = null;
-  const wish = form({ query: page.query, members, setQuery: page.setQuery, submit: () => rehearse() });
+  const wish = form({ query: page.query, members, setQuery: page.setQuery, signal: page.signal, submit: () => rehearse() });
   const better = search(rehearse);
 
   /** @param {Rehearsal} answer */

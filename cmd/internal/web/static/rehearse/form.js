@@ -37,10 +37,11 @@ export function rehearse(text) {
  * @param {URLSearchParams} o.query
  * @param {Member[]} o.members
  * @param {import("../navigation.js").Page["setQuery"]} o.setQuery
+ * @param {AbortSignal} o.signal of the page
  * @param {() => void} o.submit starts the rehearsal
  */
-export function form({ query, members, setQuery, submit }) {
-  const inZone = zone.of("").replace("Etc/Unknown", "UTC");
+export function form({ query, members, setQuery, submit, signal }) {
+  const inZone = zone.of();
   const names = members.filter((m) => m.statusText !== "left").map((m) => m.Name).sort();
   const without = new Set((query.get("without") ?? "").split(",").filter((name) => names.includes(name)));
   const kept = sessionStorage.getItem(changes) ?? "";
@@ -57,7 +58,7 @@ export function form({ query, members, setQuery, submit }) {
   const lasts = input("lasts", "30", { type: "number", min: 1, max: 10_000 });
   const lasting = () => { lasts.disabled = kind.value === "rolling-restart"; }; // each agent is down for seconds
   lasting();
-  const text = editor({ text: kept, typed: (now) => sessionStorage.setItem(changes, now) });
+  const text = editor({ signal, text: kept, typed: (now) => sessionStorage.setItem(changes, now) });
   const add = h("input", { type: "search", placeholder: "Name of a job", "aria-label": "Add the definition of a job", autocomplete: "off", spellcheck: "false", onkeydown: async (/** @type {KeyboardEvent} */ event) => {
     if (event.key !== "Enter") return;
     event.preventDefault();

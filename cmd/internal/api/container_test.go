@@ -1,0 +1,55 @@
+package api
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+func TestAListIsAContainersArguments(t *testing.T) {
+	set, _ := orrery.ExecutorOptions(orrery.ExecutorDocker)
+	for _, list := range [][]string{{"set", "a"}, {"if=/dev/zero", "of=x"}, {"x", "#", "it's"}, {"x", "a\r\nb", "c\r"}, {"x", "$HOME", "*", "", "~", "a|b"}, {"", "x"}} {
+		text, _ := json.Marshal(map[string]any{"image": "x", "command": list})
+		var o Options
+		err := json.Unmarshal(text, &o)
+		if got, _ := set.Read(o).Words("command"); err != nil || !slices.Equal(got, list) {
+			t.Errorf("%q became %q: %v", list, got, err)
+		}
+	}
+}
+
+func TestArgumentsAreChecked(t *testing.T) {
+	for options, want := range map[string]string{
+		`"args": ["$customer", "${ORRERY_DATE}", "$$HOME", "5$", 3]`: "",
+		`"args": ["$custmer"]`:                      `"$custmer" has no value`,
+		`"args": ["${customer:-x}"]`:                "has no value",
+		`"args": ["$token"]`:                        "secret parameter token",
+		`"args": ["secret://db"]`:                   "put it in env",
+		`"args": [["a"]]`:                           "expected a list of strings",
+		`"args": ["a"], "command": "b"`:             "only one",
+		`"entrypoint": "a", "command": "b | c"`:     "write args",
+		`"entrypoint": "a", "command": "set b"`:     "",
+		`"entrypoint": "a", "command": "$customer"`: "write args",
+	} {
+		var o Options
+		if err := json.Unmarshal([]byte(`{"image": "x", `+options+`}`), &o); err != nil {
+			t.Fatal(err)
+		}
+		err := orrery.Job{Executor: orrery.ExecutorDocker, ExecutorConfig: o, Params: orrery.Params{"customer": {}, "token": {Secret: true}}}.CheckOptions()
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", options, err, want)
+		}
+	}
+}
+
+// Earlier releases read pull, and ignore args.
+func TestEarlierSupervisorsRefuseArguments(t *testing.T) {
+	set, _ := orrery.ExecutorOptions(orrery.ExecutorDocker)
+	o := set.Read(orrery.Job{Executor: orrery.ExecutorDocker, ExecutorConfig: Options{"image": "x", "args": "a"}}.AttemptOptions())
+	if o.Word("pull"); o.Err() == nil || !strings.Contains(o.Err().Error(), "upgrade this member for args") {
+		t.Errorf("got %v", o.Err())
+	}
+}

@@ -1,0 +1,54 @@
+package api
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+)
+
+// QuotaUse says how much of one of its quotas a scope uses.
+type QuotaUse struct {
+	Quota   string `json:"quota" enum:"jobs,runs,bookings,tokens"`
+	Limit   int64  `json:"limit"`
+	Used    int64  `json:"used" doc:"more than limit if that was lowered"`
+	Waiting int    `json:"waiting,omitempty" doc:"of runs: those that are in line"`
+}
+
+// String returns a phrase such as "4 of 4 runs (2 waiting)".
+func (u QuotaUse) String() string {
+	text := fmt.Sprintf("%d of %d %s", u.Used, u.Limit, u.Quota)
+	if u.Waiting > 0 {
+		text += fmt.Sprintf(" (%d waiting)", u.Waiting)
+	}
+	return text
+}
+
+func (c *conversion) quotas(written map[string]Amount) (all map[orrery.Quota]int64) {
+	for _, name := range slices.Sorted(maps.Keys(written)) {
+		n, err := strconv.ParseInt(strings.TrimSpace(string(written[name])), 10, 64)
+		if err != nil {
+			c.fail(check.Valuef("quotas."+check.Shorten(name), "%s: expected a whole number; leave it out for no limit", check.Quote(string(written[name]))))
+			continue
+		}
+		if all == nil {
+			all = map[orrery.Quota]int64{}
+		}
+		all[orrery.Quota(name)] = n
+	}
+	return all
+}
+
+func fromQuotas(all map[orrery.Quota]int64) (written map[string]Amount) {
+	for quota, n := range all {
+		if written == nil {
+			written = map[string]Amount{}
+		}
+		written[string(quota)] = Amount(strconv.FormatInt(n, 10))
+	}
+	return written
+}

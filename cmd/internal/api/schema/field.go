@@ -1,0 +1,185 @@
+package schema
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+// names says, by the path of a field, what its values name. For a map, it is what the keys name.
+var names = map[string]string{
+	"needs.job": api.KindJob, "wait_for.job": api.KindJob, "parent_job": api.KindJob, "jobs": api.KindJob,
+	"days.only": api.KindCalendar, "days.except": api.KindCalendar,
+	"uses": api.KindResource, "scope": api.KindScope,
+	"secrets": "secret", "triggers.call": "secret-reference",
+	"tags": "tag", "members": "tag", "timezone": "timezone",
+}
+
+// examples are the values to offer for fields that accept others too.
+var examples = map[string][]any{"schedule": {"@hourly", "@daily", "@weekly", "@monthly", "@every 10m", "@manually", "@reboot"}}
+
+// field describes a field of a struct. parent is the path of the struct with a dot at its end, or "". anchor is that of
+// its section in the reference.
+func field(f reflect.StructField, parent, anchor string) *node {
+	path := parent + nameOf(f)
+	s := value(f.Type, path, anchor)
+	if path == "schedule" { // several may be given as a list
+		s = oneOrMore(s)
+	}
+	for _, one := range slices.DeleteFunc([]*node{s, s.Items}, func(n *node) bool { return n == nil }) {
+		if kind := names[path]; kind != "" {
+			annotate(one, map[string]any{"x-names": kind})
+		}
+		one.Examples = append(one.Examples, examples[path]...)
+	}
+	if words := f.Tag.Get("enum"); words != "" {
+		restrict(s, strings.Split(words, ","))
+	}
+	if path == "quotas" {
+		s.PropertyNames = &node{Pattern: "^(jobs|runs|bookings|tokens)$"}
+	}
+	if f.Tag.Get("minimum") == "0" {
+		s.Minimum = new(0.0)
+	}
+	if fallback := Default(f, path); fallback != nil {
+		s.Default, _ = json.Marshal(fallback) // a string or a number
+	}
+	s.ReadOnly = f.Tag.Get("readOnly") != ""
+	if IsDkronSynonym(path) {
+		anchor = dkronAnchor
+	}
+	if s.ReadOnly || IsDkronSynonym(path) || path == "legacy" {
+		hide(s)
+	}
+	return describe(s, Doc(f), anchor)
+}
+
+// value describes what the decoder of YAML accepts for a type. It panics for a type that it does not know.
+func value(t reflect.Type, path, anchor string) *node {
+	switch t {
+	case reflect.TypeFor[api.Words]():
+		s := oneOrMore(text())
+		s.Items.Types = append(s.Items.Types, "object") // "2027-05-06: Ascension"
+		s.Types = append(s.Types, "object")
+		return s
+	case reflect.TypeFor[api.Duration](), reflect.TypeFor[api.DurationOrDefault]():
+		return &node{Types: []string{"string", "integer", "null"}, Minimum: new(0.0), Maximum: new(0.0)} // only 0 needs no unit
+	case reflect.TypeFor[api.CountOrDefault]():
+		return &node{Types: []string{"integer", "null"}, Minimum: new(0.0)}
+	case reflect.TypeFor[api.Time](), reflect.TypeOf(api.Time{}.Time):
+		return &node{Types: []string{"string", "null"}}
+	case reflect.TypeFor[api.Options]():
+		return &node{Types: []string{"object", "null"}}
+	case reflect.TypeFor[api.Processors]():
+		return &node{Types: []string{"object", "null"}, AdditionalProperties: &node{Types: []string{"object", "null"}}}
+	}
+	switch t.Kind() {
+	case reflect.Pointer:
+		return value(t.Elem(), path, anchor)
+	case reflect.String:
+		return text()
+	case reflect.Bool:
+		return &node{Types: []string{"boolean", "null"}}
+	case reflect.Int, reflect.Uint64:
+		return &node{Types: []string{"integer", "null"}}
+	case reflect.Float64:
+		return &node{Types: []string{"number", "null"}}
+	case reflect.Slice:
+		return &node{Types: []string{"array", "null"}, Items: value(t.Elem(), path, anchor)}
+	case reflect.Map:
+		return &node{Types: []string{"object", "null"}, AdditionalProperties: value(t.Elem(), path, anchor)}
+	case reflect.Struct:
+		s := object()
+		for _, f := range reflect.VisibleFields(t) {
+			if nameOf(f) == "" || nameOf(f) == "-" {
+				continue
+			}
+			add(s, nameOf(f), field(f, path+".", anchor))
+			if t == reflect.TypeFor[api.Need]() && nameOf(f) == "job" {
+				s.Required = []string{"job"}
+			}
+		}
+		return s
+	}
+	panic(fmt.Sprintf("schema: %s has the type %s, which needs a case in value", path, t))
+}
+
+// text is any scalar: YAML needs no quotes around 42 or true, and they are read as they are written.
+func text() *node { return &node{Types: []string{"string", "number", "boolean", "null"}} }
+
+// oneOrMore accepts a value, or a list of them.
+func oneOrMore(one *node) *node {
+	return &node{Types: append(slices.Clone(one.Types), "array"), Items: one}
+}
+
+// restrict allows only some words as a value or, if it may be a list, as its items.
+func restrict(s *node, words []string) {
+	if s.Items == nil {
+		s.Types, s.Enum = nil, append(anys(words), nil)
+		return
+	}
+	s.Types, s.Items = []string{"string", "array", "null"}, &node{Enum: anys(words)}
+	s.If, s.Then = &node{Type: "string"}, &node{Enum: anys(words)}
+}
+
+// options describes the options of an executor, a trigger or a processor.
+func options(set *orrery.OptionSet, anchor string) *node {
+	s := &node{Types: []string{"object", "null"}}
+	if !set.Later { // those may have options that we do not know
+		s.AdditionalProperties = &node{Not: &node{}}
+	}
+	for _, o := range set.Options {
+		add(s, o.Name, option(o, anchor))
+		if o.Former != "" {
+			add(s, o.Former, hide(&node{Description: "former name of " + o.Name}))
+		}
+		if o.Required && o.Name != "command" { // that may be a field of the job
+			s.Required = append(s.Required, o.Name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(set.Ignored)) {
+		add(s, name, hide(&node{Description: "accepted from clients of Dkron, and ignored"}))
+	}
+	return s
+}
+
+// option accepts any value, since each is converted to text, and may be a reference to a secret or a parameter.
+func option(o orrery.Option, anchor string) *node {
+	s := &node{Examples: anys(o.Words)}
+	var fallback any = o.Default
+	switch o.Kind {
+	case orrery.OptionSwitch, orrery.OptionShell:
+		s.Examples, fallback = []any{true, false}, o.Default == "true"
+	case orrery.OptionMethod:
+		s.Examples = []any{"GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"}
+	}
+	if o.Default != "" {
+		s.Default, _ = json.Marshal(fallback) // a string or a boolean
+	}
+	return describe(s, o.About, anchor)
+}
+
+func hide(s *node) *node { return annotate(s, map[string]any{"doNotSuggest": true}) }
+
+func anys(words []string) (all []any) {
+	for _, word := range words {
+		all = append(all, word)
+	}
+	return all
+}
+
+func nameOf(f reflect.StructField) string {
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	return name
+}
+
+func fieldNamed(t reflect.Type, name string) reflect.StructField {
+	all := reflect.VisibleFields(t)
+	return all[slices.IndexFunc(all, func(f reflect.StructField) bool { return nameOf(f) == name })]
+}

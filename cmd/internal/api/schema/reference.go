@@ -1,0 +1,107 @@
+package schema
+
+import (
+	"encoding/json"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+// This file has what the schema shares with the tables of docs/reference.md.
+
+// docs is where the pages of docs are published.
+const docs = "https://github.com/orrery-scheduler/orrery/blob/main/docs/"
+
+// dkronAnchor is that of the only section in dkron.md. All others are in reference.md.
+const dkronAnchor = "field-synonyms"
+
+// sections groups the fields of a job, by the anchors of the reference's headings.
+var sections = []struct {
+	anchor string
+	fields []string
+}{
+	{"what-to-run", strings.Fields("name command executor executor_config params processors description displayname owner owner_email scope metadata labels compat legacy")},
+	{"when", strings.Fields("schedule timezone dst days for_date starts_at expires_at disabled ephemeral needs join wait_for finish_by triggers")},
+	{"where", strings.Fields("tags targets uses")},
+	{"late-long-and-overlapping-runs", strings.Fields("overlap priority queue_limit queue_keep max_parallel misfire misfire_window misfire_max start_deadline deadline timeout kill_grace")},
+	{"failures-and-notifications", strings.Fields("retries retry pause_after on_lost delivery history notify")},
+	{"read-only-fields", strings.Fields("id schedule_text next paused_by paused_from paused_until pause_cause status success_count error_count skip_count last_success last_error last_skip dependent_jobs version created_at updated_at")},
+	{dkronAnchor, strings.Fields("concurrency parent_job")},
+}
+
+// Section returns the fields of a job below the heading with an anchor, or nil if there is no such heading.
+func Section(anchor string) []string {
+	for _, section := range sections {
+		if section.anchor == anchor {
+			return section.fields
+		}
+	}
+	return nil
+}
+
+// DkronSynonyms returns the paths of the fields that exist only for clients of Dkron.
+func DkronSynonyms() []string { return append(slices.Clone(Section(dkronAnchor)), "retry.max") }
+
+// IsDkronSynonym reports whether a path is one of [DkronSynonyms].
+func IsDkronSynonym(path string) bool { return slices.Contains(DkronSynonyms(), path) }
+
+var quoted = regexp.MustCompile(`(^|[\s(])'(\S+?)'`)
+
+// Doc returns the meaning of a field in Markdown: its tag doc, with backticks in place of single quotes.
+func Doc(f reflect.StructField) string { return quoted.ReplaceAllString(f.Tag.Get("doc"), "$1`$2`") }
+
+// describe adds the meaning of a key, and the link to its section.
+func describe(s *node, meaning, anchor string) *node {
+	url := docs + "reference.md#" + anchor
+	if anchor == dkronAnchor {
+		url = docs + "dkron.md#" + anchor
+	}
+	s.Description = meaning
+	return annotate(s, map[string]any{"x-reference": url, "markdownDescription": meaning + "\n\n[Reference](" + url + ")"})
+}
+
+var zeroUnits = regexp.MustCompile(`([hm])0[ms](0s)?$`)
+
+// Default returns the default of a field as a string or a float64, or nil if it is the zero value. path is
+// that of the field in a job, such as retry.backoff.max.
+func Default(f reflect.StructField, path string) any {
+	var value any = defaults()
+	for key := range strings.SplitSeq(path, ".") {
+		fields, _ := value.(map[string]any)
+		value = fields[key]
+	}
+	switch value := value.(type) {
+	case float64:
+		if value != 0 {
+			return value
+		}
+	case string:
+		if d, err := time.ParseDuration(value); err == nil && d > 0 {
+			return zeroUnits.ReplaceAllString(d.String(), "$1")
+		}
+	}
+	if first, _, _ := strings.Cut(f.Tag.Get("enum"), ","); first != "" && f.Type.Kind() == reflect.String {
+		return first
+	}
+	return nil
+}
+
+// defaults merges the defaults of an empty job and of a job with a queue.
+var defaults = sync.OnceValue(func() (all map[string]any) {
+	for _, overlap := range []orrery.Overlap{orrery.OverlapQueue, orrery.OverlapAllow} {
+		text, err := json.Marshal(api.FromDomain(orrery.Job{Overlap: overlap}.WithDefaults(orrery.ClusterConfig{})))
+		if err == nil {
+			err = json.Unmarshal(text, &all) // into the same map: queue_limit stays
+		}
+		if err != nil {
+			panic("schema: " + err.Error())
+		}
+	}
+	return all
+})

@@ -1,0 +1,56 @@
+package supervisor
+
+import (
+	"bytes"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+)
+
+// setResults masks the secrets in what p has written to its results file, since results are stored and shown like
+// output. The jobs after it get the real values, sealed.
+func (s *Supervisor) setResults(p *process, results map[string]string) {
+	handOver, key := p.run.GetHandOver(), p.settings.GetResultsKey()
+	var secret []string
+	if len(key) > 0 {
+		secret = handOver.GetSecret()
+	}
+	shown, hidden := orrery.HideResults(results, secret, p.out.Masks.ApplyWith)
+	if p.result.Results = shown; handOver == nil {
+		return
+	}
+	sealed, err := vault.SealResults(key, hidden)
+	if err != nil { // the jobs that take them fail, and say so
+		s.log.Error("cannot hand on secret results", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	}
+	p.result.Handed = &orrery.Handed{Sealed: sealed}
+}
+
+// setOutput sets the record's output from the end of what p wrote. The output is no longer than
+// what later stages keep, so they never cut off the reason of a failure.
+func (p *process) setOutput(t *spool.Tail, truncated bool) {
+	n := orrery.MaxChainOutput
+	if p.failure != "" {
+		n = orrery.MaxOutputTail
+	}
+	p.result.Output, p.result.Truncated = t.Show(p.failure, n)
+	p.result.Truncated = p.result.Truncated || truncated
+	if p.result.Handed == nil {
+		return
+	}
+	stream := t // a processor's answer also replaces stdout
+	if t == p.out.Tail {
+		stream = p.out.Stdout
+	}
+	output, _ := t.Show(p.failure, orrery.MaxChainOutput)
+	stdout, cut := stream.Show("", orrery.MaxChainOutput)
+	p.result.Handed = &orrery.Handed{Output: unlessSame(output, p.result.Output), Stdout: unlessSame(stdout, output), Cut: cut, Sealed: p.result.Handed.Sealed}
+}
+
+func unlessSame(text, as []byte) []byte {
+	if len(text) == 0 || bytes.Equal(text, as) {
+		return nil
+	}
+	return text
+}

@@ -1,0 +1,94 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+var attentionRoutes = []operation{{
+	method:   "GET",
+	path:     "/v1/attention",
+	id:       "listAttention",
+	summary:  "why jobs need attention, most urgent first, each with its cause and its cure",
+	needs:    readScope,
+	common:   prettyOnly,
+	response: typeOf[[]api.Attention](),
+	handler:  withParams(listAttention),
+}, {
+	method:   "PUT",
+	path:     "/v1/jobs/{job}/acknowledgement",
+	id:       "acknowledgeJob",
+	summary:  "acknowledge the present problems of a job",
+	needs:    runScope,
+	common:   prettyWrite,
+	body:     bodyAcknowledge,
+	response: typeOf[[]api.Attention](),
+	handler:  plain(acknowledgeJob),
+}, {
+	method:   "DELETE",
+	path:     "/v1/jobs/{job}/acknowledgement",
+	id:       "unacknowledgeJob",
+	summary:  "withdraw the acknowledgement of a job",
+	needs:    runScope,
+	common:   prettyWrite,
+	response: typeOf[string](),
+	handler:  plain(unacknowledgeJob),
+}}
+
+type attentionParams struct {
+	Job string `query:"job" doc:"only this job's reasons, and those that a repair of it cures"`
+}
+
+func listAttention(c *call, q attentionParams) error {
+	all, err := c.api.reporter.Attention(c.client(), q.Job)
+	return c.replyList(all, len(all), err)
+}
+
+func acknowledgeJob(c *call) error {
+	var request api.Acknowledge
+	if c.r.ContentLength != 0 {
+		if err := c.decodeBody(&request); err != nil {
+			return err
+		}
+	}
+	return c.reply(c.api.reporter.Acknowledge(c.client(), c.r.PathValue("job"), request))
+}
+
+func unacknowledgeJob(c *call) error {
+	if err := c.client().Acknowledge(&orrerypb.Acknowledge{Job: c.r.PathValue("job")}); err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, "withdrawn")
+}
+
+// attentionOf returns why each of some jobs needs attention, by name.
+func (c *call) attentionOf(views []*orrerypb.JobView) (map[string][]api.Attention, error) {
+	only := ""
+	switch len(views) {
+	case 0:
+		return nil, nil
+	case 1:
+		only = views[0].GetState().GetName()
+	}
+	all, err := c.api.reporter.Attention(c.client(), only)
+	byJob := map[string][]api.Attention{}
+	for _, a := range all {
+		byJob[a.Job] = append(byJob[a.Job], a)
+	}
+	return byJob, err
+}
+
+// jobsNeedingAttention returns the names of the jobs with a reason that nobody has acknowledged, or else of those with an
+// acknowledged one.
+func (c *call) jobsNeedingAttention(acknowledged bool) (names []string, err error) {
+	all, err := c.api.reporter.Attention(c.client(), "")
+	seen := map[string]bool{}
+	for _, a := range all {
+		if (a.Acknowledged != nil) == acknowledged && !seen[a.Job] {
+			names, seen[a.Job] = append(names, a.Job), true
+		}
+	}
+	return names, err
+}

@@ -1,0 +1,2 @@
+// Package rabbitmqtest runs Debian's RabbitMQ for tests, on Linux.
+package rabbitmqtest

@@ -1,0 +1,66 @@
+package rabbitmqtest
+
+import (
+	"context"
+	"net"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+)
+
+// Start runs a server on loopback until the test ends. restart kills it, and starts it again with its data.
+func Start(t *testing.T) (url string, restart func()) {
+	const program = "/usr/lib/rabbitmq/bin/rabbitmq-server"
+	if _, err := os.Stat(program); err != nil {
+		longtest.Missing(t, "rabbitmq", "apt-get install rabbitmq-server")
+	}
+	dir, port, names := t.TempDir(), networktest.Port(t), networktest.Port(t)
+	env := append(os.Environ(), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+names,
+		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", "RABBITMQ_NODE_PORT="+port, "RABBITMQ_DIST_PORT="+networktest.Port(t),
+		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}",
+		"RABBITMQ_MNESIA_BASE="+dir+"/data", "RABBITMQ_LOGS=-", "RABBITMQ_LOG_BASE="+dir+"/log", "RABBITMQ_PID_FILE="+dir+"/pid",
+		"RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins", "RABBITMQ_CONFIG_FILE="+dir+"/none", "RABBITMQ_CONF_ENV_FILE=/dev/null")
+	start := func(port string, args ...string) (kill func()) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+		cmd.Env, cmd.Dir, cmd.SysProcAttr = env, dir, &syscall.SysProcAttr{Setpgid: true}
+		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		kill = func() {
+			cancel()
+			_ = cmd.Wait()
+			awaitPort(t, port, false)
+		}
+		t.Cleanup(kill)
+		awaitPort(t, port, true)
+		return kill
+	}
+	start(names, "epmd", "-address", "127.0.0.1", "-port", names) // the server would start one that outlives it
+	kill := start(port, program)
+	return "amqp://guest:guest@127.0.0.1:" + port + "/", func() { kill(); kill = start(port, program) }
+}
+
+// awaitPort waits until a port is open, or closed. The limit is generous, for a busy machine.
+func awaitPort(t *testing.T, port string, open bool) {
+	t.Helper()
+	for end := time.Now().Add(3 * time.Minute); accepts(port) != open; time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("port %s: timed out waiting for open to be %t", port, open)
+		}
+	}
+}
+
+func accepts(port string) bool {
+	conn, err := net.Dial("tcp", "127.0.0.1:"+port)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}

@@ -1,0 +1,102 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// runsSearched is how many of a parent's latest executions are searched for the one in a chain.
+const runsSearched = 20
+
+// aboutParents returns sentences, each with a leading space, on why the latest executions of a job's parents do not
+// start it, and what does. It returns "" if they do.
+func (c Cluster) aboutParents(child orrery.Job) (text string, err error) {
+	var histories [][]*orrerypb.ExecutionRecord // of the parents whose latest execution meets the need
+	for _, need := range child.Needs {
+		history, err := c.State.Executions(&orrerypb.ListExecutionsRequest{Job: need.Job, Real: true}, runsSearched)
+		if orrery.CodeOf(err) == orrery.NotFound { // it is of another scope
+			continue
+		} else if err != nil {
+			return "", err
+		}
+		sentence := whyUnmet(need, history)
+		if sentence == "" && child.Join == orrery.JoinAny {
+			return "", nil
+		}
+		text, histories = text+sentence, append(histories, history)
+	}
+	if text == "" {
+		text = aboutSplit(histories)
+	}
+	return text, nil
+}
+
+// whyUnmet returns a sentence, with a leading space, on why a parent's latest execution, if there is one, does not
+// start its child. It returns "" if the need is met.
+func whyUnmet(need orrery.Need, history []*orrerypb.ExecutionRecord) string {
+	if len(history) == 0 {
+		return fmt.Sprintf(" Its parent %s has not run.", need.Job)
+	}
+	x := history[0]
+	switch outcome := orrery.Outcome(x.GetOutcome()); {
+	case x.GetClosedNs() == 0:
+		return fmt.Sprintf(" Execution %d of its parent %s has not ended yet.", x.GetId(), need.Job)
+	case !need.On.Matches(outcome):
+		text := fmt.Sprintf(" Execution %d of its parent %s ended as %v at %s, but the job runs only on its %v.",
+			x.GetId(), need.Job, outcome, formatNanos(x.GetClosedNs()), strings.Replace(need.On.String(), "lost", "loss", 1))
+		if inChain := slices.IndexFunc(history, hasParents); inChain >= 0 && isBroken(history[inChain]) {
+			x = history[inChain] // later runs of the parent alone continue nothing
+		}
+		if need.On.Matches(orrery.OutcomeSucceeded) && isBroken(x) {
+			text += toContinue(x)
+		}
+		return text
+	}
+	return ""
+}
+
+// aboutSplit returns sentences, with a leading space, if the latest executions of the parents belong to different
+// chains, and otherwise "".
+func aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
+	var ends []string
+	roots := map[uint64]bool{}
+	for _, history := range histories {
+		x := history[0]
+		roots[x.GetRoot()] = true
+		where := "on its own"
+		if hasParents(x) {
+			where = fmt.Sprintf("in the chain of execution %d", x.GetRoot())
+		}
+		ends = append(ends, fmt.Sprintf("%s %v %s, as execution %d", x.GetJobName(), orrery.Outcome(x.GetOutcome()), where, x.GetId()))
+	}
+	if len(roots) < 2 {
+		return ""
+	}
+	text := " It runs only if all its parents end as required in the same chain, but their latest runs are in different ones: " + strings.Join(ends, "; ") + "."
+	for _, history := range histories {
+		if i := slices.IndexFunc(history, func(x *orrerypb.ExecutionRecord) bool { return roots[x.GetRoot()] && isBroken(x) }); i >= 0 {
+			return text + toContinue(history[i])
+		}
+	}
+	return text
+}
+
+func hasParents(x *orrerypb.ExecutionRecord) bool { return len(x.GetParents()) > 0 }
+
+// isBroken reports whether an execution has ended without success, and a repair can take its place.
+func isBroken(x *orrerypb.ExecutionRecord) bool {
+	return x.GetClosedNs() != 0 && orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSucceeded && x.GetRepairedBy() == 0
+}
+
+// toContinue returns a sentence, with a leading space, with the command that repairs an execution.
+func toContinue(x *orrerypb.ExecutionRecord) string {
+	verb := "retry"
+	if x.GetElsewhere() {
+		verb = "done"
+	}
+	return fmt.Sprintf(" To continue the chain that stopped at %s, run orrery execution %s %d.", x.GetJobName(), verb, x.GetId())
+}

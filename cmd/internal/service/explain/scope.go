@@ -1,0 +1,40 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Unworkable returns a sentence for each reason why a scope cannot work now: no member can run its jobs, or its notify
+// lacks a secret. members are the alive ones. It leaves out what it cannot find out.
+func Unworkable(c *gateway.Client, scope *orrery.Scope, members []orrery.Candidate) (all []string) {
+	if scope == nil || scope.Name == orrery.AllScopes {
+		return nil
+	}
+	job := orrery.Job{Executor: orrery.ExecutorShell}
+	members = slices.Clone(members)
+	for i := range members {
+		members[i].Drains = false // that passes
+	}
+	if why := (orrery.Placement{Confinement: scope.Confine(&job)}).Shortfall(members); why != "" && len(members) > 0 {
+		all = append(all, fmt.Sprintf("no member can run the jobs of scope %s: %s; change the members' tags and run-as, or the scope's members and run_as", scope.Name, why))
+	}
+	names := scope.NotifySecrets()
+	if len(names) == 0 {
+		return all
+	}
+	secrets, err := c.AsMember().Secrets(names...)
+	for _, name := range names {
+		usable := func(s *orrerypb.SecretView) bool {
+			return s.GetName() == name && !s.GetAdmin() && orrery.MayUseSecret(scope.Name, scope, name, s.GetScope())
+		}
+		if err == nil && !slices.ContainsFunc(secrets, usable) {
+			all = append(all, fmt.Sprintf("the messages of scope %s cannot be sent: its notify needs the secret %s, which is not set for it; run orrery secret set %[2]s --scope %[1]s", scope.Name, name))
+		}
+	}
+	return all
+}

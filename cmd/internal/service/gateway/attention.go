@@ -1,0 +1,40 @@
+package gateway
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Concerns returns what the state knows about jobs that need attention: about all, or about one and those before and
+// after it. cut reports that there are more. A server of an older release only tells which jobs have failed.
+func (c *Client) Concerns(job string, now time.Time) (all []*orrerypb.Concern, cut bool, err error) {
+	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{Job: job, NowNs: wire.Nanos(now)}}})
+	if !isUnknownKind(err) {
+		return response.GetConcerns(), response.GetCut(), err
+	}
+	failed, total, err := c.FirstJobs(PageSize, &orrerypb.ListJobsRequest{Status: "failed", Disabled: OnlyEnabled, Query: job})
+	for _, v := range failed {
+		j := v.GetState()
+		concern := store.ConcernOf(j, attention.Failed, wire.Time(j.GetLastErrorNs()))
+		concern.SinceNs, concern.Execution = concern.AtNs, j.GetLastFailure()
+		all = append(all, concern)
+	}
+	return all, total > len(failed), err
+}
+
+// Acknowledge replaces the acknowledgement of a job, or withdraws it if it has no kinds.
+func (c *Client) Acknowledge(a *orrerypb.Acknowledge) error {
+	action := store.ActionAcknowledge
+	if len(a.GetKinds()) == 0 {
+		action = store.ActionUnacknowledge
+	}
+	_, err := c.write(change{action: action, target: a.GetJob(), body: &orrerypb.Request{Body: &orrerypb.Request_Acknowledge{Acknowledge: a}}})
+	if isUnknownKind(err) {
+		return ErrOlderRelease
+	}
+	return err
+}

@@ -1,0 +1,64 @@
+package plan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// triggerWarnings says which files and messages an edit leaves behind.
+func triggerWarnings(before, after orrery.Job) (all []string) {
+	warn := func(t orrery.Trigger, text string) { all = append(all, fmt.Sprintf("triggers: %s: %s", t, text)) }
+	edit := orrery.EditTriggers(before.Triggers, after.Triggers)
+	for k, old := range before.Triggers {
+		i := slices.Index(edit.Continues, k)
+		for n, t := range after.Triggers {
+			if i < 0 && edit.Continues[n] < 0 && t.Covers(old) { // only a new one takes over
+				i = n
+			}
+		}
+		switch {
+		case old.Kind == orrery.TriggerCall:
+		case i < 0:
+			warn(old, leftBehind(old, after.Triggers, edit))
+		case old.Kind == orrery.TriggerFile:
+			if !maps.Equal(before.Tags, after.Tags) {
+				warn(old, "the tags change, so files that have not started a run are left behind on members that no longer match")
+			}
+		case addressOf(old) == addressOf(after.Triggers[i]):
+		case old.Kind == orrery.ExecutorRabbitMQ:
+			warn(old, "the address changes; if that is another broker, the messages in the former one are left behind")
+		default:
+			warn(old, "the address changes; if that is another broker, the unread messages of the former one are left behind, "+
+				"and those that the new one has received since the trigger was added run, up to a week back")
+		}
+	}
+	return all
+}
+
+// leftBehind describes what is lost with a trigger that none of the new ones covers.
+func leftBehind(old orrery.Trigger, after []orrery.Trigger, edit orrery.TriggerEdit) string {
+	what := "its unread messages"
+	if old.Kind == orrery.TriggerFile {
+		what = "its files that have not started a run"
+	}
+	for i, t := range after {
+		switch {
+		case t.Kind != old.Kind || edit.Continues[i] >= 0:
+		case t.Kind == orrery.ExecutorRabbitMQ:
+			return fmt.Sprintf("is replaced, so %s are left behind", what)
+		case t.MayOverlap(old):
+			return fmt.Sprintf("is replaced, so %s are left behind unless they match %s, which otherwise takes only what arrives from now on", what, t)
+		default:
+			return fmt.Sprintf("is replaced, so %s are left behind; %s takes only what arrives from now on", what, t)
+		}
+	}
+	return fmt.Sprintf("is removed, so %s are left behind", what)
+}
+
+// addressOf returns where a trigger's broker is, without a password.
+func addressOf(t orrery.Trigger) string {
+	return t.Options["brokerAddress"] + orrery.RedactNamed("url", t.Options["url"])
+}

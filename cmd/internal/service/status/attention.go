@@ -1,0 +1,278 @@
+package status
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Every view of what needs attention comes from [Reporter.survey]: the state's concerns, checked against the members,
+// and what the leader knows of triggers and notifications.
+
+const (
+	// maxDescribed is how many entries of a list get their cause from the executions. The others get that of their kind.
+	maxDescribed = 500
+
+	// maxChecked is how many waits and triggers of a survey are examined, a few reads each. Further waits are
+	// reported unchecked, and further triggers not at all.
+	maxChecked = 1000
+)
+
+// concern is a reason why a job needs attention, before it is worded.
+type concern struct {
+	*orrerypb.Concern
+	why          string // what only the leader knows: the wait, or the error
+	open         bool   // its execution has not ended
+	noMember     bool   // it is about a due time that found no member
+	ownWebhook   bool
+	acknowledged *orrerypb.Acknowledgement // nil: it is not
+	stranded     []*concern                // others with the same cure
+	folded       bool                      // it is among the stranded of another
+}
+
+// survey is what needs attention at one time.
+type survey struct {
+	c        *gateway.Client
+	now      time.Time
+	zone     string     // of the cluster
+	concerns []*concern // most urgent first
+	cut      bool       // there are more
+}
+
+// Attention returns why jobs need attention, most urgent first, including what has been acknowledged. With a job, it
+// returns only its reasons and those that it is the cure for; the error is NotFound if there is no such job.
+func (r *Reporter) Attention(c *gateway.Client, job string) ([]api.Attention, error) {
+	if leader := r.leaderFor(c); leader != "" {
+		if all, err := r.peers.Attention(c, leader, job); err == nil {
+			return all, nil
+		}
+	}
+	s, err := r.survey(c, job)
+	all := []api.Attention{}
+	for _, k := range s.concerns {
+		if job == "" || k.Job == job || k.Culprit == job && k.Broken != 0 {
+			all = append(all, s.describe(k, len(all) < maxDescribed))
+		}
+	}
+	return all, err
+}
+
+// Acknowledge acknowledges all present problems of a job, and returns them. The error is Conflict if it has none.
+func (r *Reporter) Acknowledge(c *gateway.Client, job string, request api.Acknowledge) ([]api.Attention, error) {
+	all, invalid := r.Attention(c, job)
+	a := &orrerypb.Acknowledge{Job: job, Note: request.Note, ForNs: int64(cmp.Or(time.Duration(request.For), attention.AcknowledgedFor))}
+	for _, one := range all {
+		if one.Job == job && !slices.Contains(a.Kinds, one.Kind) {
+			a.Kinds = append(a.Kinds, one.Kind)
+		}
+	}
+	if invalid == nil && len(a.Kinds) == 0 {
+		invalid = orrery.Errorf(orrery.Conflict, "job %q does not need attention, so there is nothing to acknowledge", job)
+	}
+	if err := c.Unless(invalid).Acknowledge(a); err != nil {
+		return nil, err
+	}
+	return r.Attention(c, job)
+}
+
+// survey finds what needs attention, among all jobs or around one.
+func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
+	s = survey{c: c, now: time.Now()}
+	found, cut, err := c.Concerns(job, s.now)
+	if err != nil {
+		return s, err
+	}
+	k, err := c.Catalog()
+	if err != nil {
+		return s, err
+	}
+	s.zone = k.Config.Zone
+	cluster, checked := explain.Of(c, k, c.Candidates()), 0
+	for _, one := range found {
+		next := &concern{Concern: one, open: one.Kind == attention.Waiting, noMember: one.Kind == attention.Unplaced}
+		if one.Kind == attention.Waiting || one.Kind == attention.Unplaced {
+			if checked++; checked <= maxChecked && !s.confirm(next, cluster) {
+				continue
+			}
+		}
+		s.concerns = append(s.concerns, next)
+	}
+	s.addUnplaceable(r, cluster, job)
+	standing := r.member.Standing()
+	s.addTriggers(standing, cluster, job)
+	if s.cut = cut; standing.Undelivered != nil {
+		s.addUndelivered(standing.Undelivered(), job)
+	}
+	s.arrange()
+	return s, nil
+}
+
+// confirm checks a wait, or a due time without a member, against today's members, and corrects its kind. It returns
+// false if nothing is wrong.
+func (s *survey) confirm(k *concern, cluster explain.Cluster) bool {
+	view, err := s.c.PeekJob(k.Job)
+	if err != nil {
+		return false // it was deleted since
+	}
+	job := gateway.DefinitionOf(view)
+	if k.Kind == attention.Unplaced {
+		if k.why = cluster.WaitOf(job).Shortfall; k.why == "" {
+			k.Kind, k.why = attention.Missed, "all members were unavailable or full; one is available now"
+		}
+		return true
+	}
+	x, err := s.c.PeekExecution(k.Execution)
+	if err != nil || x.GetClosedNs() != 0 {
+		return false
+	}
+	shown := api.FromExecution(x)[0]
+	if k.why = cmp.Or(shown.WaitsFor, shown.Reason); !explain.WaitsForMember(x) {
+		if shortfall := cluster.WaitOf(job).Shortfall; shortfall != "" && len(cluster.Members) > 0 { // behind a run that waits for a member
+			k.Kind, k.why = attention.Unplaced, shortfall
+		}
+		return true
+	}
+	wait := cluster.WaitOfExecution(x, job)
+	if k.why = wait.String(); wait.Shortfall != "" {
+		k.Kind = attention.Unplaced
+	}
+	return !wait.InLine() || s.now.Sub(wire.Time(k.SinceNs)) > attention.LongInLine
+}
+
+// watched returns a job if it is enabled, the caller sees it, and it is the only one wanted, if there is such a one.
+func (s *survey) watched(name, only string) *orrerypb.JobView {
+	if only != "" && name != only {
+		return nil
+	}
+	view, err := s.c.PeekJob(name)
+	if err != nil || view.GetState().GetDisabled() {
+		return nil
+	}
+	return view
+}
+
+// addUnplaceable adds the jobs that will find no member at their next due time, unless they have already found none.
+func (s *survey) addUnplaceable(r *Reporter, cluster explain.Cluster, only string) {
+	names, known := []string{only}, map[string]bool{}
+	if only == "" {
+		names = nil
+		for _, j := range r.suspects(s.c, briefScanWait) {
+			if j.noMember && len(names) < maxChecked && s.c.Sees(j.job.Scope()) {
+				names = append(names, j.job.Name)
+			}
+		}
+	}
+	for _, k := range s.concerns {
+		known[k.Job] = known[k.Job] || k.Kind == attention.Unplaced
+	}
+	for _, name := range names {
+		if view := s.watched(name, only); view != nil && !known[name] {
+			if why := lacksMember(cluster, view.GetState(), gateway.DefinitionOf(view)); why != "" {
+				s.concerns = append(s.concerns, &concern{Concern: store.ConcernOf(view.GetState(), attention.Unplaced, s.now), why: why})
+			}
+		}
+	}
+}
+
+// lacksMember returns why no member could run a job that is due within [attention.Ahead], or else "".
+func lacksMember(cluster explain.Cluster, state *orrerypb.JobState, job orrery.Job) string {
+	next := wire.Time(max(state.GetNextNs(), state.GetPausedUntilNs()))
+	if state.GetNextNs() == 0 || next.Sub(cluster.Now) > attention.Ahead || job.Elsewhere() {
+		return ""
+	}
+	return cluster.LastingShortfall(job)
+}
+
+// addTriggers adds the first problem of each job's triggers.
+func (s *survey) addTriggers(standing gateway.Standing, cluster explain.Cluster, only string) {
+	problems := map[string]string{}
+	for _, m := range slices.Backward(cluster.Members) {
+		for job, problem := range standing.Reports[m.Member].WatchProblems {
+			problems[job] = "on " + m.Member + ": " + problem
+		}
+	}
+	for _, job := range standing.Unwatched {
+		problems[job] = ""
+	}
+	names := slices.Sorted(maps.Keys(problems))
+	for _, name := range names[:min(len(names), maxChecked)] {
+		view, why := s.watched(name, only), problems[name]
+		if view == nil {
+			continue
+		}
+		if why == "" {
+			if why = cluster.WaitOf(gateway.DefinitionOf(view)).Shortfall; why == "" {
+				continue // a member is about to take them
+			}
+			why = "no member watches its triggers: " + why
+		}
+		s.concerns = append(s.concerns, &concern{Concern: store.ConcernOf(view.GetState(), attention.Trigger, s.now), why: why})
+	}
+}
+
+// addUndelivered adds the latest failure of each job's notifications. An edit of the job may have cured its own webhook.
+func (s *survey) addUndelivered(all []gateway.Undelivered, only string) {
+	slices.SortFunc(all, func(a, b gateway.Undelivered) int { return b.At.Compare(a.At) })
+	added := map[string]bool{}
+	for _, u := range all[:min(len(all), maxChecked)] {
+		view := s.watched(u.Job, only)
+		record := view.GetRecord()
+		if view == nil || added[u.Job] || wire.Nanos(u.Made) < record.GetCreatedNs() || u.Own && wire.Nanos(u.Made) < record.GetUpdatedNs() {
+			continue
+		}
+		k := &concern{Concern: store.ConcernOf(view.GetState(), attention.Notification, u.At), ownWebhook: u.Own}
+		if k.SinceNs = wire.Nanos(u.Since); s.c.SeesSecrets(k.Scope) || s.c.Sees(orrery.AllScopes) { // it may name a receiver of the cluster
+			k.why = u.Err
+		}
+		s.concerns, added[u.Job] = append(s.concerns, k), true
+	}
+}
+
+// arrange applies the acknowledgements, sorts the concerns, and gives each stranded job to the concern that leads its
+// cure: that of the failed job, or else the most urgent. To acknowledge that one is to acknowledge them.
+func (s *survey) arrange() {
+	for _, k := range s.concerns {
+		if attention.IsAcknowledged(k.Concern, s.now) {
+			k.acknowledged = k.Acknowledgement
+		}
+	}
+	s.sortBy((*concern).GetSinceNs) // so that further failures do not change the order
+	leads := map[uint64]*concern{}
+	for _, k := range s.concerns {
+		if lead := leads[k.Broken]; k.Broken != 0 && (lead == nil || lead.Job != lead.Culprit && k.Job == k.Culprit) {
+			leads[k.Broken] = k
+		}
+	}
+	for _, k := range s.concerns {
+		if lead := leads[k.Broken]; k.Kind == attention.Stranded && lead != nil && lead != k {
+			k.acknowledged = cmp.Or(k.acknowledged, lead.acknowledged)
+			k.folded = true
+			if lead.Job != k.Job {
+				lead.stranded = append(lead.stranded, k)
+			}
+		}
+	}
+}
+
+// sortBy sorts the concerns by kind, and then by a time: the latest first, but of waits the longest.
+func (s *survey) sortBy(at func(*concern) int64) {
+	key := func(k *concern) int64 {
+		if k.open {
+			return k.SinceNs
+		}
+		return -at(k)
+	}
+	slices.SortStableFunc(s.concerns, func(a, b *concern) int {
+		return cmp.Or(cmp.Compare(slices.Index(attention.Kinds, a.Kind), slices.Index(attention.Kinds, b.Kind)), cmp.Compare(key(a), key(b)))
+	})
+}

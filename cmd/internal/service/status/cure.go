@@ -1,0 +1,174 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/kballard/go-shellquote"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// wording has the words for a kind.
+type wording struct {
+	cause   string // if nothing more is known
+	problem string // after the job's name
+	more    string // after a number
+}
+
+var wordings = map[attention.Kind]wording{
+	attention.Late:         {"its finish_by cannot hold", "is late", "more jobs are late"},
+	attention.Paused:       {"it has failed pause_after times in a row", "was paused by its failures", "more jobs were paused by their failures"},
+	attention.Failed:       {"no details are available", "failed", "more jobs failed"},
+	attention.Missed:       {"it did not start in time", "missed a run", "more jobs missed a run"},
+	attention.Unplaced:     {"no matching member was available", "did not run at its last due time", "more jobs found no member"},
+	attention.Stranded:     {"a job before it has failed", "is stranded", "more jobs are stranded"},
+	attention.Waiting:      {"it has not started", "has waited too long", "more jobs have waited too long"},
+	attention.Trigger:      {"it does not work", "has a trigger that does not work", "more jobs have triggers that do not work"},
+	attention.Notification: {"a receiver does not take it", "has a notification that was not delivered", "more jobs have notifications that were not delivered"},
+}
+
+// maxStranded is how many stranded jobs an entry names. Each also has its own entry in the full list.
+const maxStranded = 20
+
+// describe words a concern. With details, it reads the job and the execution.
+func (s *survey) describe(k *concern, details bool) api.Attention {
+	a := api.Attention{
+		Job: k.Job, Scope: k.Scope, Kind: k.Kind, Since: wire.Time(k.SinceNs), At: wire.Time(k.AtNs),
+		Execution: api.FormatID(k.Execution), Failing: api.FromStreak(k.Streak), Cure: cureOf(k),
+	}
+	if by := k.acknowledged; by != nil {
+		a.Acknowledged = &api.Acknowledgement{By: by.Who, Note: by.Note, At: wire.Time(by.AtNs), Until: wire.Time(by.UntilNs)}
+	}
+	if k.Join {
+		a.Joins = []string{k.Job}
+	}
+	for _, other := range k.stranded[:min(len(k.stranded), maxStranded)] {
+		if a.Stranded = append(a.Stranded, other.Job); other.Join {
+			a.Joins = append(a.Joins, other.Job)
+		}
+	}
+	var job orrery.Job
+	var x *orrerypb.ExecutionRecord
+	if details {
+		view, _ := s.c.PeekJob(k.Job) // without them, the cause is less exact
+		if job = gateway.DefinitionOf(view); k.Execution != 0 {
+			x, _ = s.c.PeekExecution(k.Execution)
+		}
+	}
+	a.Owner, a.Cause, a.LastLine = job.Owner, cmp.Or(s.causeOf(k, job, x), wordings[k.Kind].cause), lastLine(x)
+	return a
+}
+
+// causeOf returns the cause as a clause, or "" if it is unknown. job and x may be missing.
+func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord) string {
+	switch k.Kind {
+	case attention.Late:
+		return s.whyLate(k, job)
+	case attention.Stranded:
+		return whyStranded(k)
+	case attention.Failed, attention.Paused:
+		if x == nil && k.Bookings > 0 {
+			return fmt.Sprintf("bookings that have failed: %d", k.Bookings)
+		}
+		return endingOf(x)
+	case attention.Missed:
+		if cause := endingOf(x); k.Culprit == k.Job || cause == "" {
+			return cmp.Or(k.why, cause)
+		}
+		return "it waited in vain for " + k.Culprit + ", which has failed"
+	}
+	return k.why
+}
+
+// endingOf says how the first unsuccessful part of an execution has ended; "" for nil.
+func endingOf(record *orrerypb.ExecutionRecord) string {
+	if record == nil {
+		return ""
+	}
+	for _, x := range api.FromExecution(record) {
+		if x.Closed() && !x.Success {
+			return x.Ending()
+		}
+	}
+	return ""
+}
+
+func (s *survey) whyLate(k *concern, job orrery.Job) string {
+	promise := "its finish_by"
+	if job.FinishBy != "" {
+		promise += " " + job.FinishBy + " " + cmp.Or(job.Timezone, s.zone, "UTC")
+	}
+	promise += " for " + orrery.Date(k.Late.GetDate()).String()
+	if s.now.Before(wire.Time(k.Late.GetByNs())) {
+		promise += " cannot hold"
+	} else {
+		promise += " has passed"
+	}
+	switch {
+	case k.Culprit == k.Job && k.Broken != 0:
+		return promise + ", since it has failed"
+	case k.Culprit == k.Job:
+		return promise
+	case k.Broken != 0:
+		return promise + ", since " + k.Culprit + " has failed"
+	}
+	return promise + "; it is held up by " + k.Culprit
+}
+
+func whyStranded(k *concern) string {
+	switch {
+	case k.Execution != 0:
+		return "its run waits for " + k.Culprit + ", which has failed"
+	case k.Broken == 0:
+		return "its chain stopped at " + k.Culprit + ", which has failed"
+	}
+	return fmt.Sprintf("its chain stopped at %s, whose execution %d has failed", k.Culprit, k.Broken)
+}
+
+// cureOf returns the one thing to do about a concern.
+func cureOf(k *concern) api.Cure {
+	cure := func(action, job string, execution uint64, advice string, command ...string) api.Cure {
+		return api.Cure{Action: action, Job: job, Execution: api.FormatID(execution), Advice: advice, Command: "orrery " + shellquote.Join(command...)}
+	}
+	inspect := func(job, advice string) api.Cure {
+		if job == k.Job && k.open {
+			return cure(api.CureInspect, job, k.Execution, advice, "execution", "why", api.FormatID(k.Execution))
+		}
+		return cure(api.CureInspect, job, 0, advice, "execution", "why", job)
+	}
+	edit := func(advice string) api.Cure { return cure(api.CureEdit, k.Job, 0, advice, "job", "export", k.Job) }
+	broken := api.FormatID(k.Broken)
+	switch {
+	case k.Kind == attention.Trigger:
+		return edit("repair what it watches, or edit the trigger")
+	case k.Kind == attention.Notification && k.ownWebhook:
+		return edit("repair the receiver, or edit the webhook")
+	case k.Kind == attention.Notification:
+		return cure(api.CureInspect, k.Job, 0, "repair the receiver, and test it", "notify", "test")
+	case k.Kind == attention.Unplaced:
+		return edit("start a member that can run it, or edit the job")
+	case k.Kind == attention.Waiting:
+		return inspect(k.Job, "see what holds it up, and cancel that or add capacity")
+	case k.Repairing != 0:
+		return cure(api.CureInspect, k.Culprit, k.Repairing, "a retry is under way", "execution", "why", api.FormatID(k.Repairing))
+	case k.Foreign:
+		return inspect(k.Job, "ask the owners of "+k.Culprit)
+	case k.Elsewhere && k.Culprit != k.Job && k.Broken != 0:
+		return cure(api.CureDone, k.Culprit, k.Broken, "once "+k.Culprit+" has run on its machine, mark it as done", "execution", "done", broken)
+	case k.Elsewhere:
+		return inspect(k.Culprit, "check "+k.Culprit+" on its own machine; a ping that reports a success ends this")
+	case k.Kind == attention.Failed && k.Bookings > 0:
+		return cure(api.CureRetryBookings, k.Job, 0, "", "booking", "retry", k.Job, "--failed")
+	case k.Broken != 0:
+		return cure(api.CureRetry, k.Culprit, k.Broken, "", "execution", "retry", broken)
+	case k.Kind == attention.Late:
+		return inspect(k.Culprit, "see what holds up "+k.Culprit)
+	}
+	return cure(api.CureRun, k.Culprit, 0, "", "job", "run", k.Culprit)
+}

@@ -1,0 +1,86 @@
+package status
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// addFills reports the shared tables and the quotas that are full.
+func addFills(c *gateway.Client, s *api.Status) error {
+	quotas, full, err := c.Fills()
+	reportFills(s, quotas, full)
+	return err
+}
+
+// reportFills makes a problem of a table that refuses. One that drops old rows, and a quota, work as they were meant
+// to, and are warnings.
+func reportFills(s *api.Status, quotas map[string][]api.QuotaUse, full []*orrerypb.Fill) {
+	var refusing, used []string
+	for _, f := range full {
+		if loss := describeLoss(f); loss != "" {
+			s.Warnings = append(s.Warnings, loss)
+		} else if f.GetExhausted() {
+			s.Problem("the cluster has %d %s, the most it keeps, and refuses more: remove some", f.GetUsed(), rowsOf(f))
+		} else {
+			refusing = append(refusing, fmt.Sprintf("scope %s has %d of the cluster's %d %s, and gets no more, so that other scopes find room: remove some",
+				f.GetScope(), f.GetUsed(), f.GetLimit(), rowsOf(f)))
+		}
+	}
+	for _, text := range first(refusing) {
+		s.Problem("%s", text)
+	}
+	for _, scope := range slices.Sorted(maps.Keys(quotas)) {
+		for _, u := range quotas[scope] {
+			switch isRuns := u.Quota == string(orrery.QuotaRuns); {
+			case u.Used < u.Limit, isRuns && u.Waiting == 0, !isRuns && u.Used == 0: // a quota of 0 is not full, but a rule
+			case isRuns:
+				used = append(used, fmt.Sprintf("scope %s is at its quota, with %v: an admin of the cluster can raise it", scope, u))
+			default:
+				used = append(used, fmt.Sprintf("scope %s is at its quota, with %v, and gets no more: an admin of the cluster can raise it", scope, u))
+			}
+		}
+	}
+	if s.Warnings = append(s.Warnings, first(used)...); len(used) > maxItems {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("more quotas are full, %d in all: see orrery scope list", len(used)))
+	}
+}
+
+// describeLoss says who loses what in a full table that drops rows. It returns "" for one that refuses them.
+func describeLoss(f *orrerypb.Fill) string {
+	whose := "the oldest"
+	if f.GetScope() != "" {
+		whose = "the oldest of scope " + f.GetScope() + ", which has most,"
+	} else if f.GetUsed() < f.GetLimit() {
+		whose = "the oldest that belong to no team"
+	}
+	switch f.GetOf() {
+	case store.TableAudit:
+		return fmt.Sprintf("the audit log is full, with %d changes, so %s are removed early: set audit-to to keep them elsewhere", f.GetLimit(), whose)
+	case store.TableHistory:
+		return fmt.Sprintf("the history of executions is full, so %s are removed early: lower the history of busy jobs, or raise history_max_bytes", whose)
+	case store.TableNotifications:
+		return fmt.Sprintf("%d notifications wait, the most that are kept, so %s are dropped: check their receivers", f.GetLimit(), whose)
+	case store.TableLogins:
+		return fmt.Sprintf("the cluster has %d logins, the most it keeps, so each new one ends an older one: shorten login-lasts", f.GetLimit())
+	}
+	return ""
+}
+
+func rowsOf(f *orrerypb.Fill) string {
+	switch f.GetOf() {
+	case store.TableTriggers:
+		return "triggers on folders and topics"
+	case store.TableBackfills:
+		return "backfills in progress"
+	case store.TableBookings, store.TableBookingBytes:
+		return f.GetOf() + " that wait"
+	}
+	return f.GetOf()
+}

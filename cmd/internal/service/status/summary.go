@@ -1,0 +1,212 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// maxOverviewItems is like maxItems, for an overview.
+const maxOverviewItems = 20
+
+// addAttention returns the check that adds the first jobs of each kind that need attention; for an overview, more of
+// them, with their latest runs.
+func (r *Reporter) addAttention(forOverview bool) check {
+	return func(c *gateway.Client, s *api.Status) (err error) {
+		v, err := r.survey(c, "")
+		if err != nil {
+			return err
+		}
+		limit, runs := maxItems, map[uint64]*orrerypb.JobRuns{}
+		if forOverview {
+			limit = maxOverviewItems
+		} else {
+			v.sortBy((*concern).GetAtNs)
+		}
+		listed := v.firstOfEachKind(limit)
+		if forOverview {
+			if runs, err = c.Runs(viewsOf(listed), gateway.RecentRuns); err != nil {
+				return err
+			}
+		}
+		for _, k := range listed {
+			a := v.describe(k, true)
+			if forOverview {
+				a.Recent = api.FromRuns(runs[k.Uid].GetRuns())
+			}
+			if addToLists(s, k, a); k.acknowledged != nil {
+				s.Acknowledged = append(s.Acknowledged, a)
+			} else {
+				s.Attention = append(s.Attention, a)
+			}
+		}
+		slices.SortStableFunc(s.Stuck, func(a, b api.StuckRun) int { return a.Since.Compare(b.Since) })
+		v.addTotals(s)
+		v.addProblems(s)
+		return nil
+	}
+}
+
+// completeOlder adds what this member knows about attention to the status of a leader whose release has no such list.
+func (r *Reporter) completeOlder(c *gateway.Client, s *api.Status, forOverview bool) {
+	if s.Attention != nil {
+		return
+	}
+	own := api.Status{Attention: []api.Attention{}}
+	if !s.JobsUnknown {
+		_ = r.addAttention(forOverview)(c, &own) // without it, the leader's problems stand alone
+	}
+	s.Attention, s.AllAttention, s.AttentionKinds = own.Attention, own.AllAttention, own.AttentionKinds
+	s.OtherProblems = slices.DeleteFunc(slices.Clone(s.Problems), func(problem string) bool {
+		return slices.ContainsFunc(own.Attention, func(a api.Attention) bool { return slices.Contains(strings.Fields(problem), a.Job) })
+	})
+	if len(s.Problems) == 0 {
+		s.Problems, s.ProblemKinds = append(s.Problems, own.Problems...), append(s.ProblemKinds, own.ProblemKinds...)
+	}
+}
+
+// firstOfEachKind returns at most limit concerns of each kind, and as many acknowledged ones.
+func (s *survey) firstOfEachKind(limit int) (listed []*concern) {
+	type group struct {
+		kind         attention.Kind
+		acknowledged bool
+	}
+	counts := map[group]int{}
+	for _, k := range s.concerns {
+		if g := (group{k.Kind, k.acknowledged != nil}); !k.folded && counts[g] < limit {
+			counts[g]++
+			listed = append(listed, k)
+		}
+	}
+	return listed
+}
+
+func viewsOf(concerns []*concern) (views []*orrerypb.JobView) {
+	for _, k := range concerns {
+		views = append(views, &orrerypb.JobView{State: &orrerypb.JobState{Uid: k.Uid}})
+	}
+	return views
+}
+
+// isFailing reports whether a concern is about a job whose last run has failed.
+func (k *concern) isFailing() bool {
+	return k.Kind == attention.Failed && (k.Streak != nil || k.Bookings == 0) || k.Kind == attention.Paused && k.Streak != nil
+}
+
+// addToLists adds a concern to the list that a status has for its kind, acknowledged or not.
+func addToLists(s *api.Status, k *concern, a api.Attention) {
+	switch {
+	case k.isFailing():
+		failed := api.FailedJob{Job: a.Job, Execution: a.Execution, At: a.At, Owner: a.Owner, Scope: a.Scope, LastLine: a.LastLine, Recent: a.Recent}
+		if a.Execution != "" {
+			failed.Why = a.Cause
+		}
+		if a.Recent != nil {
+			failed.Failing = a.Failing
+		}
+		s.FailedJobs = append(s.FailedJobs, failed)
+	case k.open:
+		s.Stuck = append(s.Stuck, api.StuckRun{Job: a.Job, Execution: a.Execution, Since: a.Since, Why: a.Cause})
+	case k.noMember:
+		s.Unplaced = append(s.Unplaced, api.UnplacedJob{Job: a.Job, Why: a.Cause})
+	}
+}
+
+// addTotals counts the jobs.
+func (s *survey) addTotals(to *api.Status) {
+	open, acknowledged := map[string]bool{}, map[string]bool{}
+	to.AttentionKinds = map[string]int{}
+	for _, k := range s.concerns {
+		switch {
+		case k.acknowledged != nil:
+			acknowledged[k.Job] = true
+		case !open[k.Job]:
+			open[k.Job] = true
+			to.AttentionKinds[k.Kind]++
+		}
+		if k.isFailing() {
+			to.AllFailed++
+		} else if k.noMember {
+			to.AllUnplaced++
+		}
+	}
+	to.AllAttention, to.AllAcknowledged = len(open), len(acknowledged)
+}
+
+// addProblems adds a sentence for the first entries of each kind, and one with the number of the others.
+func (s *survey) addProblems(to *api.Status) {
+	all := map[attention.Kind]int{}
+	for _, k := range s.concerns {
+		if k.acknowledged == nil && !k.folded {
+			all[k.Kind]++
+		}
+	}
+	said := map[attention.Kind]int{}
+	for _, a := range to.Attention {
+		if said[a.Kind]++; said[a.Kind] <= maxItems {
+			to.AttentionProblem(api.KindJob, "%s", s.sentence(a))
+		}
+		if more := all[a.Kind] - maxItems; said[a.Kind] == maxItems && more > 0 {
+			to.AttentionProblem(api.KindJob, "%d %s: see orrery job list --status attention", more, wordings[a.Kind].more)
+		}
+	}
+	if s.cut {
+		to.ProblemOf(api.KindJob, "more than %d jobs need attention; the others are neither listed nor counted", to.AllAttention)
+	}
+}
+
+// sentence returns an entry in one line. The top of released command lines recognizes those about failures, due times
+// without members and waits by their beginnings.
+func (s *survey) sentence(a api.Attention) string {
+	text := "job " + a.Job + " " + wordings[a.Kind].problem
+	switch {
+	case a.Kind == attention.Failed, a.Kind == attention.Missed:
+		text += " " + api.Ago(a.At, s.now) + " ago"
+	case a.Kind == attention.Unplaced && a.Since.IsZero():
+		text = "job " + a.Job + " cannot run at its next due time"
+	case a.Kind == attention.Waiting, a.Kind == attention.Unplaced && a.At.Equal(s.now):
+		text = fmt.Sprintf("execution %s of %s has waited for %s", a.Execution, a.Job, api.Ago(a.Since, s.now))
+	}
+	if text += ": " + a.Cause; len(a.Stranded) > 0 {
+		text += "; also stranded: " + strings.Join(a.Stranded, ", ")
+	}
+	if a.Cure.Advice == "" {
+		return text + "; run " + a.Cure.Command
+	}
+	return text + "; " + a.Cure.String()
+}
+
+// MeasureAttention reports, on the leader, how many jobs need attention, and the first limit of them by name.
+func (r *Reporter) MeasureAttention(c *gateway.Client, limit int, set func(name, help string, counter bool, value float64, labels ...string)) {
+	if r.member.Leader() != r.self {
+		return
+	}
+	s, err := r.survey(c, "")
+	if err != nil {
+		return
+	}
+	var totals api.Status
+	s.addTotals(&totals)
+	for _, kind := range attention.Kinds {
+		set("orrery_jobs_needing_attention", "Jobs that need attention, by their most urgent reason; only on the leader.", false, float64(totals.AttentionKinds[kind]), "kind", kind)
+	}
+	seen := map[[2]string]bool{} // a job can be stranded behind several
+	for _, k := range s.concerns {
+		if seen[[2]string{k.Job, k.Kind}] || len(seen) == limit {
+			continue
+		}
+		seen[[2]string{k.Job, k.Kind}] = true
+		value := 1.0
+		if k.acknowledged != nil {
+			value = 0
+		}
+		cure := cureOf(k)
+		set("orrery_job_attention", "1 for each reason why a job needs attention, 0 once that is acknowledged; only on the leader.", false, value,
+			"job_name", k.Job, "kind", k.Kind, "cure", cure.Action, "cure_job", cure.Job)
+	}
+}

@@ -1,0 +1,126 @@
+//go:build !wasip1
+
+package watch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+const (
+	// natsSubjectTaken is the server's code for a second consumer of a subject of a work queue.
+	natsSubjectTaken = 10100
+
+	// natsFirstPull is how long a new consumer may look idle: another member or trigger has just created it.
+	natsFirstPull = time.Second
+
+	// formerJobsTried is how many jobs back the owner of a consumer is searched. That takes under a second.
+	formerJobsTried = 1_000_000
+)
+
+// natsStreams returns the names of the streams that have a subject: at least one.
+func natsStreams(ctx context.Context, js jetstream.JetStream, subject string) (names []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	list := js.StreamNames(ctx, jetstream.WithStreamListSubject(subject))
+	for name := range list.Name() {
+		names = append(names, name)
+	}
+	switch err := list.Err(); {
+	case err != nil && !errors.Is(err, nats.ErrNoResponders):
+		return nil, err
+	case names == nil:
+		return nil, errors.New("no JetStream stream has this subject; create one, as NATS keeps no other messages")
+	}
+	return names, nil
+}
+
+// isWorkQueue reports whether a stream only holds unacknowledged messages, and allows one consumer for each subject.
+func isWorkQueue(stream jetstream.Stream) bool {
+	return stream.CachedInfo().Config.Retention == jetstream.WorkQueuePolicy
+}
+
+// consumer finds or creates the job's consumer. The server deletes one that is left unused.
+func (l *natsListener) consumer(ctx context.Context, stream jetstream.Stream) (jetstream.Consumer, error) {
+	config := jetstream.ConsumerConfig{
+		Durable: l.group(l.subject), FilterSubject: l.subject, AckPolicy: jetstream.AckExplicitPolicy, AckWait: 3 * checkEvery, InactiveThreshold: orrery.BookingKept,
+	}
+	if consumer, err := stream.Consumer(ctx, config.Durable); !errors.Is(err, jetstream.ErrConsumerNotFound) {
+		return consumer, err
+	}
+	if !isWorkQueue(stream) {
+		config.DeliverPolicy, config.OptStartTime = jetstream.DeliverByStartTimePolicy, new(l.startIn(ctx, stream).UTC())
+	} else if err := l.removeFormerConsumers(ctx, stream); err != nil {
+		return nil, err
+	}
+	consumer, err := stream.CreateConsumer(ctx, config)
+	if refusal := (*jetstream.APIError)(nil); errors.As(err, &refusal) && refusal.ErrorCode == natsSubjectTaken {
+		return nil, fmt.Errorf("%s is a work queue, and another consumer has this subject; see nats consumer ls", stream.CachedInfo().Config.Name)
+	}
+	return consumer, err
+}
+
+// startIn returns where a new consumer begins: where those of the former subjects have stopped. If that is not known, it
+// begins where they did, and the keys of the bookings keep messages from running again.
+func (l *natsListener) startIn(ctx context.Context, stream jetstream.Stream) time.Time {
+	first := start(l.trigger.GetSinceNs())
+	for _, f := range l.trigger.GetFormer() {
+		from := start(f.GetSinceNs())
+		if c, err := stream.Consumer(ctx, l.group(f.GetTrigger().GetOptions()["subject"])); err == nil {
+			if last, err := stream.GetMsg(ctx, c.CachedInfo().AckFloor.Stream); err == nil && last.Time.After(from) {
+				from = last.Time
+			}
+		}
+		if from.Before(first) {
+			first = from
+		}
+	}
+	return first
+}
+
+// removeFormerConsumers frees a work queue of the idle consumers that block the subject, if this cluster made them for a
+// deleted job with the same name, or for a subject that was edited. The queue keeps their messages.
+func (l *natsListener) removeFormerConsumers(ctx context.Context, queue jetstream.Stream) error {
+	var former []string
+	list := queue.ListConsumers(ctx)
+	for c := range list.Info() {
+		idle := c.NumWaiting+c.NumAckPending == 0 && c.TimeStamp.Sub(c.Created) > natsFirstPull
+		if idle && natsTrigger(l.subject).MayOverlap(natsTrigger(c.Config.FilterSubject)) && l.isFormer(c) {
+			former = append(former, c.Name)
+		}
+	}
+	for _, name := range former {
+		if err := queue.DeleteConsumer(ctx, name); err != nil && !errors.Is(err, jetstream.ErrConsumerNotFound) {
+			return err
+		}
+	}
+	return list.Err()
+}
+
+func natsTrigger(subject string) orrery.Trigger {
+	return orrery.Trigger{Kind: orrery.ExecutorNATS, Options: map[string]string{"subject": subject}}
+}
+
+// isFormer reports whether a consumer has a name that this cluster would give it for this job, or for an earlier one with
+// the same name. Nothing else tells whose it is, and jobs are numbered in the order of their creation.
+func (l *natsListener) isFormer(c *jetstream.ConsumerInfo) bool {
+	identity, sameName := strings.CutPrefix(c.Name, l.groupPrefix())
+	if !sameName || c.Name == l.group(l.subject) {
+		return false
+	}
+	cluster, uid := l.Cluster(), l.trigger.GetUid()
+	for back := range min(uid, formerJobsTried) {
+		if groupIdentity(cluster, uid-back, c.Config.FilterSubject) == identity {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,37 @@
+//go:build linux
+
+package web_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+func TestATeamShowsAndEditsItsPipelines_long(t *testing.T) {
+	longtest.Only(t)
+	o := newOffice(t)
+	o.ask("POST", "v1/jobs:apply", `
+scope: finance
+run_as: any
+read_tokens: [shop/deploy]
+pipelines:
+- {name: deploy, issuer: "https://token.actions.ci.invalid", audience: "https://orrery.example.com", role: write, claims: {repository: acme/finance, ref: refs/heads/main}}
+- {name: review, issuer: "https://token.actions.ci.invalid", audience: "https://orrery.example.com", role: read, claims: {repository: acme/finance}}
+`)
+	o.as(t, "admin", o.issue("finance", "admin"), "teams", func(_ *testing.T, b *browsertest.Tab) {
+		b.Says("deploy: write, for runs at token.actions.ci.invalid")
+		b.Says("shop/deploy")
+		inspect(b, "team-pipelines")
+		b.Press("Edit finance")
+		b.Says("No changes to finance")
+		b.Fill("Definition", strings.Replace(browsertest.JS[string](b, `document.querySelector("textarea").value`), "refs/heads/main", "refs/heads/*", 1))
+		b.Says("anyone who can push a branch")
+		b.Says("pipelines.deploy.claims.ref")
+		inspect(b, "team-pipelines-edit")
+		b.Press("Save")
+		b.Says("ref=refs/heads/*")
+	})
+}

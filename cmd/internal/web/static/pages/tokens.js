@@ -1,0 +1,103 @@
+// The cluster's tokens and people's logins: creating and revoking them.
+
+import { nameField, scopeField, section } from "../access/section.js";
+import { address, pathOf, post, request } from "../api.js";
+import { confirm, openDialog, toast } from "../dialog.js";
+import { h } from "../dom.js";
+import { ask, choice, labelled } from "../form.js";
+import { action, copy, scopeName, time } from "../parts.js";
+import { may, me } from "../state.js";
+import { plural } from "../time.js";
+
+/** @typedef {import("../../api").Token} Token */
+/** @typedef {() => Promise<void>} Refresh */
+
+/** soon is how long before its end a token is marked, in milliseconds. orrery status warns from then on too. */
+const soon = 14 * 24 * 3600 * 1000;
+
+const roles = {
+  read: "see jobs, executions and output", run: "also run, retry and cancel jobs", write: "also change jobs, calendars, pauses and secrets",
+  admin: "also change roles, and revoke tokens", ping: "only report the runs of jobs elsewhere", proxy: "for a proxy that logs people in to the whole cluster",
+};
+
+/** @param {import("../navigation.js").Page} page */
+export const open = (page) => section(page, {
+  tab: "tokens", path: "v1/tokens",
+  about: () => ["A token gives a program one role in one team. ",
+    !me.tokens ? "They protect nothing while callers need none: first add an admin’s token to the members’ configuration."
+      : me.way === "token" ? "Yours cannot create others: log in as a person, or with a token of the configuration." : "Those in the members’ configuration are not listed."],
+  none: "There are no tokens.",
+  create: (refresh) => me.tokens && me.way !== "token" && action({ label: "New token", role: "admin", act: () => create(refresh) }),
+  view: (/** @type {Token[]} */ all, /** @type {Refresh} */ refresh) => {
+    const [tokens, logins] = [all.filter((one) => one.scope), all.filter((one) => !one.scope)];
+    const list = (/** @type {Token[]} */ some) => some.length > 0 && h("ul", { class: "entries" }, some.map((one) => row(one, refresh)));
+    return [list(tokens), logins.length > 0 && h("h2", null, "People who are logged in"), list(logins)];
+  },
+});
+
+/**
+ * @param {Token} token
+ * @param {Refresh} refresh
+ */
+function row(token, refresh) {
+  const { id, name, scope, role, groups, by, expires_at: expires, last_used: used } = token;
+  const left = Date.parse(expires) - Date.now();
+  const needs = /** @type {const} */ ({ role: "admin", scope: scope ?? "*", class: "small danger" });
+  return h("li", { "data-key": id, "data-row": true },
+    h("div", null, h("b", null, name), " ", (scope ? [`${role} in ${scopeName(scope)}`] : groups ?? []).map((word) => h("span", { class: "word" }, word)),
+      h("p", { class: "soft" }, h("span", { class: scope && left < soon ? "amber" : null }, left > 0 ? "Expires " : "Expired ", time(expires, { seconds: false })),
+        scope ? [used ? ` · last used ${used} (UTC)` : " · never used", ` · created by ${by}`] : [" · logged in ", time(token.created_at, { seconds: false })])),
+    may(needs.role, needs.scope) && h("div", { class: "does" },
+      action({ label: scope ? "Revoke" : "Log out", name: scope ? `Revoke ${name} of ${scopeName(scope)}` : `Log out ${name}`, ...needs, act: () => revoke(token).then(refresh) }),
+      !scope && action({ label: "Revoke all", name: `Revoke all of ${name}`, ...needs, act: () => revokeAll(token).then(refresh) })));
+}
+
+/** @param {Refresh} refresh */
+async function create(refresh) {
+  const name = nameField();
+  const scope = scopeField("admin");
+  const offered = Object.entries(roles).filter(([role]) => role !== "proxy" || may("admin", "*"));
+  const buttons = offered.map(([value]) => h("input", { type: "radio", name: "role", value, checked: value === "read" }));
+  const life = h("select", null, [7, 30, 90, 365].map((days) => h("option", { value: `${days}d`, selected: days === 90 }, plural(days, "day"))));
+  const created = /** @type {Token | undefined} */ (await ask("New token", h("div", { class: "access-form" }, labelled("Name", name), scope.node,
+    h("fieldset", null, h("legend", null, "Role"), offered.map(([role, what], i) => choice(buttons[i], h("span", null, h("b", null, role), " ", h("span", { class: "soft" }, what))))),
+    labelled("Valid for", life)), {
+    does: "Create",
+    act: () => post("v1/tokens", { name: name.value.trim(), scope: scope.select.value, role: buttons.find((one) => one.checked)?.value, expires: life.value }),
+  }));
+  if (created) await Promise.all([refresh(), reveal(created)]);
+}
+
+/**
+ * reveal shows a new token, and how it is used.
+ * @param {Token} created
+ */
+function reveal({ name, role, token = "" }) {
+  /** @param {string} label @param {string} text */
+  const line = (label, text) => h("div", { class: "line" }, h("code", { class: "command" }, text),
+    h("button", { type: "button", "aria-label": label, onclick: (/** @type {any} */ { currentTarget }) => copy(text).then(() => { currentTarget.textContent = "Copied"; }, (error) => toast(error.message, "bad")) }, "Copy"));
+  return openDialog("The new token", (close) => [
+    h("h2", null, `The token ${name}`),
+    h("div", { class: "text access-form" }, h("p", null, "Copy it now. The cluster keeps only its hash, and cannot show it again."), line("Copy the token", token),
+      role === "ping" ? [h("p", null, "A job elsewhere reports a success with:"), line("Copy the command", `curl -fsS --retry 5 ${address(`ping/${token}/JOB`)}`)]
+        : role !== "proxy" && [h("p", null, "For the command line:"), line("Copy the command", `export ORRERY_ADDR=${address("").replace(/\/$/, "")} ORRERY_TOKEN=${token}`)]),
+    h("footer", null, h("button", { type: "button", class: "primary", onclick: () => close() }, "Done")),
+  ], "precious");
+}
+
+/** @param {Token} token */
+async function revoke({ id, name, scope, role }) {
+  const own = me.way === "token" && me.name === `${scope}/${name}`;
+  const text = !scope ? "This login ends. They can log in again while the identity provider lets them."
+    : [role === "ping" ? "Jobs that ping with it will be reported as missed." : "Whatever uses it loses access at once.", own && " You are logged in with it.", " This cannot be undone."];
+  if (!(await confirm(scope ? `Revoke ${name}?` : `Log out ${name}?`, text, scope ? "Revoke" : "Log out", { danger: true }))) return;
+  await request("DELETE", pathOf("token", id));
+  toast(scope ? `${name} revoked.` : `${name} is logged out.`);
+}
+
+/** @param {Token} login */
+async function revokeAll({ name, person = name }) {
+  if (!(await confirm(`Revoke all of ${name}?`, "All their logins end, and every token that they have created stops working. This cannot be undone.", "Revoke all", { danger: true }))) return;
+  const { data } = await request("DELETE", "v1/tokens", { query: { by: person } });
+  toast(`Revoked ${plural(data.ids.length, "token or login", "tokens and logins")}.`);
+}

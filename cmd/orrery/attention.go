@@ -1,0 +1,110 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+)
+
+func jobAcknowledgeCommand() *cobra.Command {
+	var note string
+	var span time.Duration
+	var withdraw bool
+	cmd := eachJobCommand(&cobra.Command{
+		Use:     "acknowledge NAME…",
+		Aliases: []string{"ack"},
+		Short:   "Say that somebody knows of a job's problems",
+		Long: "Acknowledge what a job needs attention for. It then no longer counts in `status` and in alerts, and is\n" +
+			"shown with your name and note. That ends when the problem is cured. A problem of another kind is shown at\n" +
+			"once, and one that goes on or happens again is shown after --for. Nothing changes about what runs.",
+		Example: "  orrery job acknowledge price-feed --note 'the supplier is down, ticket 4711' --for 72h",
+	}, func(cmd *cobra.Command, c *client.Client, name string) error {
+		if withdraw {
+			err := c.Unacknowledge(cmd.Context(), name)
+			if err == nil {
+				fmt.Fprintln(cmd.OutOrStdout(), name, "is not acknowledged")
+			}
+			return err
+		}
+		all, err := c.Acknowledge(cmd.Context(), name, api.Acknowledge{Note: note, For: api.Duration(span)})
+		for _, a := range all {
+			if a.Acknowledged != nil {
+				fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(describeAcknowledged(a)))
+			}
+		}
+		return err
+	})
+	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
+	cmd.Flags().DurationVar(&span, "for", 24*time.Hour, "how long it covers a problem that goes on or happens again")
+	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw the acknowledgement")
+	cmd.MarkFlagsMutuallyExclusive("withdraw", "note")
+	cmd.MarkFlagsMutuallyExclusive("withdraw", "for")
+	return cmd
+}
+
+// describeAcknowledged returns a line about a problem that has been acknowledged.
+func describeAcknowledged(a api.Attention) string {
+	return fmt.Sprintf("%s (%s): %s", a.Job, a.Kind, describeAcknowledgement(a.Acknowledged))
+}
+
+func describeAcknowledgement(a *api.Acknowledgement) string {
+	return strings.TrimSuffix(fmt.Sprintf("acknowledged by %s until %s: %s", a.By, printer.Time(a.Until), a.Note), ": ")
+}
+
+// attentionByJob returns each job's most urgent reason; an acknowledged one only if it has no other. It is empty if
+// the member runs an older release.
+func attentionByJob(ctx context.Context, c *client.Client) map[string]api.Attention {
+	all, _ := c.Attention(ctx, "")
+	byJob := map[string]api.Attention{}
+	for _, a := range all {
+		if first, has := byJob[a.Job]; !has || first.Acknowledged != nil && a.Acknowledged == nil {
+			byJob[a.Job] = a
+		}
+	}
+	return byJob
+}
+
+// withAttention shows in a table of jobs why each needs attention: as its status, and in two more columns.
+func withAttention(t printer.Table, byJob map[string]api.Attention) printer.Table {
+	status := slices.Index(t.Columns, "STATUS")
+	t.Columns, t.Optional = append(t.Columns, "CAUSE", "CURE"), append(t.Optional, "EXECUTOR", "SUCCEEDED", "FAILED")
+	for i, row := range t.Rows {
+		cause, cure := "-", "-"
+		if a, has := byJob[row[0]]; has {
+			if row[status], cause, cure = a.Kind, a.Cause, a.Cure.String(); a.Acknowledged != nil {
+				cure = describeAcknowledgement(a.Acknowledged)
+			}
+		}
+		t.Rows[i] = append(row, cause, cure)
+	}
+	return t.WithoutEmpty("CAUSE", "CURE")
+}
+
+// retryWanted returns the most urgent reason for attention that a retry of the job cures, or the zero value.
+func retryWanted(ctx context.Context, c *client.Client, job string) (a api.Attention) {
+	all, _ := c.Attention(ctx, job) // an older release cannot tell
+	for _, a := range all {
+		if a.Cure.Action == api.CureRetry && a.Cure.Job == job {
+			return a
+		}
+	}
+	return a
+}
+
+// warnOfJoins warns that a new run of a job does not start the jobs that wait for its failed execution.
+func warnOfJoins(cmd *cobra.Command, c *client.Client, job string) {
+	if a := retryWanted(cmd.Context(), c, job); len(a.Joins) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: this run begins a chain of its own, and does not start %s: to continue the chain that has stopped, run %s\n",
+			printer.Plain(strings.Join(a.Joins, ", ")), a.Cure.Command)
+	}
+}

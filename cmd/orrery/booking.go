@@ -1,0 +1,120 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+)
+
+func bookingCommand() *cobra.Command {
+	cmd := group("booking", "Inspect, cancel and retry booked runs", bookingListCommand(), bookingRetryCommand(),
+		oneBookingCommand("get", "Show a booking, up to a week after its run", (*client.Client).Booking),
+		oneBookingCommand("cancel", "Cancel a booking that is waiting", (*client.Client).CancelBooking))
+	cmd.Long = "Inspect, cancel and retry bookings: the runs that `job run --at` or --key, a call, a file or a message asked for."
+	return cmd
+}
+
+func bookingListCommand() *cobra.Command {
+	var s outputFlags
+	var q client.BookingQuery
+	cmd := withClient(&cobra.Command{
+		Use:               "list JOB",
+		Short:             "List the waiting or the failed bookings of a job, earliest first",
+		Args:              checkArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: completeFirst(jobNames),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if q.Limit < 1 {
+			return usagef("--limit %d: expected at least 1", q.Limit)
+		}
+		return show(cmd, s, func(ctx context.Context) ([]api.Booking, error) {
+			all, total, err := c.Bookings(ctx, names[0], q)
+			if total > len(all) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "showing %d of %d bookings\n", len(all), total)
+			}
+			return all, err
+		}, bookingTable)
+	})
+	s.addFlags(cmd, true)
+	cmd.Flags().IntVar(&q.Limit, "limit", 50, "maximum number to show")
+	cmd.Flags().BoolVar(&q.Failed, "failed", false, "list those whose last run has failed or was lost")
+	return cmd
+}
+
+func bookingRetryCommand() *cobra.Command {
+	var failed, wait bool
+	cmd := &cobra.Command{
+		Use:   "retry JOB [KEY…]",
+		Short: "Run bookings again that did not succeed",
+		Long: "Run bookings again, up to a week after their run, and print the IDs of the new executions. This works even\n" +
+			"if the history no longer has the old ones. Values that were missing in a call or a message are read from its\n" +
+			"body again, with today's definition.",
+		Example:           "  orrery booking retry order --failed\n  orrery booking retry order order-7 -p id=7",
+		Args:              checkArgs(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: completeFirst(jobNames),
+	}
+	values := addValuesFlag(cmd, "value to change")
+	cmd.Flags().BoolVar(&failed, "failed", false, "retry all whose last run has failed or was lost")
+	cmd.Flags().BoolVar(&wait, "wait", false, "show the output of each, and wait until it ends")
+	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, given []string) (err error) {
+		job, keys := given[0], given[1:]
+		if failed == (len(keys) > 0) {
+			return usagef("expected either the keys of bookings or --failed")
+		}
+		if failed {
+			if keys, err = failedKeys(cmd.Context(), c, job); err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "failed bookings of %s: %d\n", job, len(keys))
+		}
+		return retryEach(cmd, c, keys, wait, func(key string) ([]api.Execution, error) {
+			parts, err := c.RetryBooking(cmd.Context(), job, key, values)
+			if err != nil && len(keys) > 1 {
+				err = fmt.Errorf("%s: %w", printer.Plain(key), err)
+			}
+			return parts, err
+		})
+	})
+}
+
+// failedKeys returns the keys of all failed bookings of a job. They are read before any is retried, since one that fails
+// again joins the end of the list.
+func failedKeys(ctx context.Context, c *client.Client, job string) (keys []string, err error) {
+	for q := (client.BookingQuery{Failed: true, Limit: 500}); ; {
+		page, _, err := c.Bookings(ctx, job, q)
+		for _, b := range page {
+			keys, q.After = append(keys, b.Key), b
+		}
+		if err != nil || len(page) < q.Limit {
+			return keys, err
+		}
+	}
+}
+
+// oneBookingCommand returns a command that shows the booking that do returns.
+func oneBookingCommand(verb, short string, do func(c *client.Client, ctx context.Context, job, key string) (api.Booking, error)) *cobra.Command {
+	var s outputFlags
+	cmd := withClient(&cobra.Command{
+		Use: verb + " JOB KEY", Short: short, Args: checkArgs(cobra.ExactArgs(2)), ValidArgsFunction: completeFirst(jobNames),
+	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
+		return show(cmd, s, func(ctx context.Context) (api.Booking, error) { return do(c, ctx, given[0], given[1]) },
+			func(b api.Booking) printer.Table { return bookingTable([]api.Booking{b}) })
+	})
+	s.addFlags(cmd, false)
+	return cmd
+}
+
+func bookingTable(all []api.Booking) printer.Table {
+	t := printer.Table{Columns: []string{"KEY", "AT", "STATE", "EXECUTION", "FROM", "VALUES", "REASON"}}
+	for _, b := range all {
+		t.Add(b.Key, b.At, b.State, orDash(b.Execution), orDash(b.BookedBy()), orDash(api.DescribeValues(b.Values)), orDash(cmp.Or(b.Error, b.Reason)))
+	}
+	return t.WithoutEmpty("EXECUTION", "VALUES", "REASON")
+}

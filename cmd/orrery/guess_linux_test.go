@@ -1,0 +1,115 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// twoTeams has a job of each team that fails, and one of the shop that does not.
+const twoTeams = `
+- {name: shop-feed, scope: shop, schedule: "0 3 * * *", command: "echo from shop-feed; false"}
+- {name: shop-mail, scope: shop, schedule: "0 4 * * *", command: "echo from shop-mail", params: {to: {default: a}, copy: {type: boolean, default: false}, format: {choices: [pdf, xml], default: pdf}}}
+- {name: payroll, scope: finance, schedule: "0 5 * * *", command: "echo from payroll; false"}`
+
+func TestScopeNarrowsListsAndChoices_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(twoTeams)
+	s.do("job run shop-mail --wait")
+	s.pipe("", "job run shop-feed --wait", exitFailed)
+	s.pipe("", "job run payroll --wait", exitFailed)
+	for _, command := range []string{"job list", "job export", "execution list", "logs", "upcoming --for 2d", "audit", "job skip", "job disable", "job enable", "job backfill --from 2026-01-01 --to 2026-01-01 --dry-run"} {
+		if shown := s.do(command+" --scope shop", "shop-feed", "shop-mail"); strings.Contains(shown, "payroll") {
+			t.Errorf("%s --scope shop:\n%s", command, shown)
+		}
+	}
+	s.do("rehearse --scope finance", "^All 1 runs")
+	if ids := strings.Fields(s.do("job retry --scope shop", `retrying execution \d+ of shop-feed`)); len(ids) != 1 {
+		t.Errorf("retried %v, want only the failed job of the scope", ids)
+	}
+	s.pipe("", "job retry shop-mail --scope shop", exitNotFound, "no failed execution")
+	s.pipe("", "job disable payroll --scope shop", exitNotFound, "no job of the scope shop matches payroll")
+	s.pipe("", "job disable '*' --scope ''", exitUsage, "cannot be empty")
+	s.pipe("", "job disable --scope shpo", exitNotFound, "did you mean shop")
+	s.do("job list --scope shpo", "did you mean shop")
+	s.do("job list --disabled true -o json", `^\[\]`)
+	s.do("logs --ids shop-mail", `(?m)^shop-mail 1 \| from shop-mail$`)
+}
+
+func TestCompletionKnowsParametersScopesAndStates_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(twoTeams)
+	id := s.id("job run shop-mail")
+	for typed, want := range map[string]string{
+		"job run shop-mail -p _":              "copy= format= to= :6",
+		"run shop-mail -p to=b -p _":          "copy= format= :6",
+		"job run shop-mail -p format=_":       "format=pdf format=xml :4",
+		"job run shop-mail -p copy=_":         "copy=true copy=false :4",
+		"execution retry " + id + " -p _":     "copy= format= to= :6",
+		"logs --scope _":                      "finance shop :4",
+		"job disable --scope finance _":       "payroll :4",
+		"token create ci --role _":            "read run write admin ping proxy :4",
+		"pause set p --jobs payroll,_":        "payroll,shop-feed payroll,shop-mail :4",
+		"job history a --state queued,lost,_": "queued,lost,running queued,lost,backoff queued,lost,cancelling queued,lost,succeeded queued,lost,failed queued,lost,cancelled queued,lost,skipped :4",
+	} {
+		words := strings.Split(strings.TrimSuffix(typed, "_"), " ")
+		args := slices.Concat([]string{"__complete"}, words[:1], []string{"--addr=" + s.addr}, words[1:])
+		got, _, _ := run(t, "", args...)
+		if got = strings.Join(strings.Fields(got), " "); got != want {
+			t.Errorf("%s: %q, want %q", typed, got, want)
+		}
+	}
+}
+
+func TestATypoInANameIsSaid_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`[{resource: shop-db, capacity: 1}, {name: vacuum, schedule: "@daily", uses: {shop-db: 1}, command: "true"}]`)
+	s.do("resource set shop-bd 0", `it is new, and no job uses it, so it holds nothing back: did you mean shop-db\?`)
+	s.do("resource set shop-bd 0", `shop-bd: no job uses it`)
+	s.do("resource set shop-db 0", `capacity 0[^\n]*\n$`)
+	s.pipe("a long value", "secret set db-password", exitOK, `is set\n$`)
+	s.pipe("another value", "secret set db-pasword", exitOK, `it is new, and replaces none: did you mean db-password\?`)
+	s.pipe("another value", "secret set db-password", exitOK, `is set\n$`)
+}
+
+func TestApplyCountsWhatStaysTheSame_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(twoTeams)
+	s.apply(twoTeams, `^unchanged: 3 definitions\n$`)
+	edited := strings.Replace(twoTeams, "0 5 *", "0 6 *", 1)
+	s.pipe(edited, "job plan -f - -o json", exitFailed, `(?s)("action": "none".*){2}`)
+	s.apply(edited, `^ACTION.*\nupdate +payroll +schedule.*\nunchanged: 2 definitions\n$`)
+}
+
+// What a terminal shows of a job is what its author wrote, and means the same. A pipe gets all fields, as released.
+func TestJobGetShowsWhatWasWritten_long(t *testing.T) {
+	s := newSession(t)
+	const written = "name: load\ndescription: Loads the orders\noverlap: skip\nneeds:\n- job: export\ncommand: echo loaded\n"
+	s.apply(`{name: export, schedule: "@daily", executor: shell, executor_config: {command: "true", cwd: /tmp}}`)
+	s.apply(written)
+	get := func(flags ...string) string {
+		return strings.ReplaceAll(onScreen(t, append([]string{"job", "get", "--addr", s.addr}, flags...)...), "\r", "")
+	}
+	if got := get("load"); got != "# no run has ended yet; 0 succeeded, 0 failed; version 1\n"+written {
+		t.Errorf("the terminal shows:\n%s", got)
+	}
+	s.apply(get("load")+"---\n"+get("export"), `^unchanged: 2 definitions\n`)
+	if piped := s.do("job get load", "tags: null", "parent_job: export", "success_count: 0"); get("load", "-o", "yaml") != piped {
+		t.Errorf("--output yaml differs from a pipe:\n%s", get("load", "-o", "yaml"))
+	}
+}
+
+func TestSkipNamesTheRunsThatItSkips_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: leap, schedule: "0 7 29 2 *", command: "true"}`)
+	s.do("job skip leap", `^leap skips its run of \d+-02-29 07:00:00Z: run orrery resume skip-leap to undo that`)
+	s.do("job skip leap", `^leap skips its runs from \d+-02-29 07:00:00Z to \d+-02-29 07:00:00Z: `)
+}
+
+func TestResumeNamesThePauseThatStillHolds_long(t *testing.T) {
+	s := newSession(t)
+	s.do("pause set deploy --for 1h --missed all")
+	s.do("pause set freeze --for 2h --jobs tick")
+	s.apply(`{name: tick, schedule: "* * * * * *", command: "true"}`)
+	s.until("resume deploy --dry-run", `tick .* 0 +freeze\n`, `; 0 will run when it ends\nanother pause still holds \d+ of them`)
+}

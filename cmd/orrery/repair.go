@@ -1,0 +1,146 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+)
+
+// retryFlags has the flags that job retry and execution retry share.
+type retryFlags struct {
+	values    valuesFlag
+	wait, yes bool
+}
+
+func (r *retryFlags) addFlags(cmd *cobra.Command) {
+	r.values = addValuesFlag(cmd, "value to change")
+	cmd.Flags().BoolVar(&r.wait, "wait", false, "show the output and wait until it ends; of several jobs after a success, only the first")
+	yesFlag(cmd, &r.yes)
+}
+
+func jobRetryCommand() *cobra.Command {
+	var r retryFlags
+	cmd := &cobra.Command{
+		Use:   "retry NAME…",
+		Short: "Retry the latest failure of jobs, and let their chains continue",
+		Long: "Retry the latest execution of each job that failed or was lost, and print the new execution's ID. Unlike\n" +
+			"`job run`, this keeps the date and the parameters, and the jobs that wait for the failed one follow.\n" +
+			"A failure that has stopped a chain comes first. Otherwise, if the job has run again since, a terminal asks first.\n" +
+			"For another execution, use `execution retry`.\n\n" +
+			"NAME can be a quoted pattern, such as 'web-*'. Patterns and --scope choose only jobs whose last run has failed.",
+		Example: "  orrery job retry enrich --wait\n  orrery job retry 'import-*'\n  orrery job retry --scope shop",
+	}
+	chooseJobs(cmd)
+	r.addFlags(cmd)
+	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
+		jobs, err := matchJobsWith(cmd.Context(), c, "failed", patterns)
+		return errors.Join(err, r.retryJobs(cmd, c, jobs))
+	})
+}
+
+func executionRetryCommand() *cobra.Command {
+	var r retryFlags
+	cmd := &cobra.Command{
+		Use:   "retry JOB | [JOB] ID…",
+		Short: "Run again what failed, and let the chain continue",
+		Long: "Run again what did not succeed, and print the new execution's ID. Of several members, only those that\n" +
+			"failed run again. If ID succeeded, the jobs after it that did not are retried. The date stays the same, and\n" +
+			"so do the parameters that -p does not change. The definition is today's, and the jobs that need a success follow.\n" +
+			"JOB alone selects the job's latest failure, as in `job retry`.",
+		Example:           "  orrery execution retry 41\n  orrery execution retry 41 -p rows=12",
+		Args:              checkArgs(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: completeFirst(jobNames),
+	}
+	r.addFlags(cmd)
+	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if _, _, notID := api.ParseExecutionID(names[0]); len(names) == 1 && notID != nil {
+			return r.retryJobs(cmd, c, names)
+		}
+		ids, err := findExecutions(cmd.Context(), c, names)
+		return errors.Join(err, retryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) { return c.Retry(cmd.Context(), id, r.values) }))
+	})
+}
+
+// retryJobs retries the latest failure of each job, and says which that is. A failure that is repaired already is refused,
+// so repeating the command never reaches further into the past.
+func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []string) error {
+	return retryEach(cmd, c, jobs, r.wait, func(job string) ([]api.Execution, error) {
+		ctx := cmd.Context()
+		if a := retryWanted(ctx, c, job); a.Cure.Execution != "" { // also one that has stopped a chain, although the job has run alone since
+			fmt.Fprintf(cmd.ErrOrStderr(), "retrying execution %s of %s\n", a.Cure.Execution, job)
+			return c.Retry(ctx, a.Cure.Execution, r.values)
+		}
+		failure, err := latestFailure(ctx, c, job)
+		if err != nil {
+			return nil, err
+		}
+		if failure.RepairedBy != "" {
+			return nil, orrery.Errorf(orrery.Conflict, "job %q has nothing to retry: execution %s has taken the place of its latest failure, %d", job, failure.RepairedBy, failure.Group)
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "the latest failure of %s is execution %d, created at %s\n", job, failure.Group, printer.Time(failure.CreatedAt))
+		latest, err := c.Executions(ctx, client.ExecutionQuery{Job: job, State: "running,backoff,succeeded", Limit: 1})
+		if len(latest) > 0 && latest[0].Group > failure.Group {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: the job has run again since, as execution %d\n", latest[0].Group)
+			err = confirm(cmd, r.yes, fmt.Sprintf("Retry execution %d anyway?", failure.Group))
+		}
+		if err != nil {
+			return nil, err
+		}
+		return c.Retry(ctx, fmt.Sprint(failure.Group), r.values)
+	})
+}
+
+// latestFailure returns the latest execution of a job that has failed or was lost.
+func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execution, error) {
+	found, err := c.Executions(ctx, client.ExecutionQuery{Job: job, State: "failed,lost", Limit: 1})
+	if err != nil {
+		return api.Execution{}, err
+	}
+	if len(found) == 0 {
+		return api.Execution{}, orrery.Errorf(orrery.NotFound, "job %q has no failed execution; to retry one that was skipped or cancelled, use orrery execution retry ID, or start a new one with orrery job run %[1]s", job)
+	}
+	return found[0], nil
+}
+
+// retryEach retries jobs, executions or bookings and shows their repairs. An error does not keep the others from being retried.
+func retryEach(cmd *cobra.Command, c *client.Client, names []string, wait bool, retry func(name string) ([]api.Execution, error)) error {
+	var failed []error
+	for _, name := range names {
+		parts, err := retry(name)
+		if err == nil {
+			err = showStarted(cmd, c, parts[0].JobName, fmt.Sprint(parts[0].Group), wait)
+		}
+		if failed = append(failed, err); cmd.Context().Err() != nil {
+			break
+		}
+	}
+	return errors.Join(failed...)
+}
+
+func executionDoneCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "done [JOB] ID",
+		Short: "Mark a failed execution as done, and let the chain continue",
+		Long: "Record a success in place of an execution that did not succeed, and print its ID. Nothing runs, but the\n" +
+			"jobs that need a success follow. Results with which one of them would fail are refused.",
+		Example: "  orrery execution done 41 -p rows=0",
+	}
+	results := addValuesFlag(cmd, "result for the jobs that follow")
+	force := cmd.Flags().Bool("force", false, "accept results with which a job that follows will fail")
+	return withExecution(cmd, byOwnID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
+		parts, err := c.MarkDone(cmd.Context(), id, results, *force)
+		if err != nil {
+			return err
+		}
+		return showStarted(cmd, c, job, fmt.Sprint(parts[0].Group), false)
+	})
+}

@@ -1,0 +1,173 @@
+package job
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
+)
+
+// Parent is an ended run of a needed job. Besides its Results it has the results exit_code,
+// outcome and output.
+type Parent struct {
+	Job       string
+	Execution execution.ID
+	Outcome   execution.Outcome
+	ExitCode  int
+	Output    []byte
+	Results   map[string]string
+
+	// See [execution.Handed].
+	Stdout []byte
+	Cut    bool
+	Sealed map[string][]byte
+}
+
+// outputResult is the name of the result with a parent's output.
+const outputResult = "output"
+
+// inJobs splits a path into the job that it begins with, or "", and the rest. Of several such names, the longest counts.
+func inJobs(path string, jobs []string) (job, rest string) {
+	for _, name := range jobs {
+		if len(name) > len(job) && strings.HasPrefix(path, name+".") {
+			job = name
+		}
+	}
+	return job, strings.TrimPrefix(path, job+".")
+}
+
+// resultAt finds the result for a parameter. A path that begins with the name of a parent refers only to that one.
+// The error says why a parent's value would not be the one that it wrote.
+func resultAt(param Param, path string, parents []Parent) (v Value, found bool, err error) {
+	jobs := make([]string, len(parents))
+	for i, p := range parents {
+		jobs[i] = p.Job
+	}
+	named, path := inJobs(path, jobs)
+	for _, p := range parents {
+		if named != "" && p.Job != named {
+			continue
+		}
+		v, found, problem := p.result(path)
+		if v.Sealed != nil && !param.Secret && (param.Type != ParamText || param.Choices != nil) {
+			problem = errors.New("is secret, so its type cannot be checked; declare the parameter as secret")
+		}
+		if problem != nil {
+			problem = fmt.Errorf("from %s %d: %s %w", p.Job, p.Execution, check.Shorten(path), problem)
+		}
+		if found {
+			v.Source, v.Job, v.Execution = SourceResult, p.Job, p.Execution
+			return v, true, problem
+		}
+		err = cmp.Or(err, problem)
+	}
+	return Value{}, false, err
+}
+
+var (
+	errMaskedResult = errors.New("is masked as a secret. Secret results reach only jobs of the same scope, and need this release on all members")
+	errMaskedOutput = errors.New("is masked as a secret; write it to $" + ResultsVariable + " instead")
+	errCutOutput    = fmt.Errorf("cannot be read, as only the end of the output is handed on, at most %d bytes; write it to $%s instead", execution.MaxChainOutput, ResultsVariable)
+)
+
+// result returns the result at a path, which may continue into JSON.
+func (p Parent) result(path string) (v Value, found bool, err error) {
+	if sealed := p.Sealed[path]; sealed != nil {
+		return Value{Sealed: sealed}, true, nil
+	}
+	output := p.Output
+	if path != outputResult && len(p.Stdout) > 0 {
+		output = p.Stdout
+	}
+	all := map[string]string{
+		"exit_code":  strconv.Itoa(p.ExitCode),
+		"outcome":    p.Outcome.String(),
+		outputResult: strings.ToValidUTF8(strings.TrimRight(string(output), "\r\n"), "\uFFFD"),
+	}
+	maps.Copy(all, p.Results)
+	v.Text, found = valueAt(all, path)
+	name := resultOf(all, path)
+	_, written := p.Results[name]
+	unreadable := !found && !json.Valid([]byte(all[name]))
+	switch {
+	case written && (strings.Contains(v.Text, option.Redacted) || unreadable && strings.Contains(all[name], option.Redacted)):
+		err = errMaskedResult
+	case written, name != outputResult, path == outputResult:
+	case strings.Contains(v.Text, option.Redacted):
+		err = errMaskedOutput
+	case unreadable && p.Cut && p.Outcome == execution.OutcomeSucceeded:
+		err = errCutOutput
+	}
+	return v, found, err
+}
+
+// resultOf returns the name of the result that a path leads into, or "".
+func resultOf(results map[string]string, path string) string {
+	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '.') {
+		if _, found := results[path[:end]]; found {
+			return path[:end]
+		}
+	}
+	return ""
+}
+
+// ResultPath returns the name of the result that a path leads into, or "", and the rest, which is empty or begins with a dot.
+func (p Parent) ResultPath(path string) (name, rest string) {
+	name = resultOf(p.Results, path)
+	return name, path[len(name):]
+}
+
+// pathIn returns the path at which a parameter looks in the results of a needed job. ok is false if it names another job.
+func (j Job) pathIn(parent, param string) (path string, named, ok bool) {
+	jobs := make([]string, len(j.Needs))
+	for i, need := range j.Needs {
+		jobs[i] = need.Job
+	}
+	job, path := inJobs(j.Params[param].path(param), jobs)
+	return path, job == parent, job == "" || job == parent
+}
+
+// SecretResults returns the paths in the results of a needed job that the job takes as secret parameters.
+func (j Job) SecretResults(parent string) (paths []string) {
+	for _, name := range j.Params.Names() {
+		if path, _, ok := j.pathIn(parent, name); ok && j.Params[name].Secret {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// CheckParent returns the error, with code Invalid, for which the job's run after a parent would fail, or would miss a
+// result that is misspelled. root has the values of the chain's first run. What other needed jobs may supply is not checked.
+func (j Job) CheckParent(parent Parent, root Given) error {
+	own, unused := Params{}, maps.Clone(parent.Results)
+	var unset []string
+	for _, name := range j.Params.Names() {
+		path, named, ok := j.pathIn(parent.Job, name)
+		if !ok {
+			continue
+		}
+		_, found, _ := parent.result(path)
+		if delete(unused, resultOf(parent.Results, path)); !found {
+			unset = append(unset, path)
+		}
+		if found || named || len(j.Needs) == 1 {
+			own[name] = j.Params[name]
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(unused)) {
+		if near := check.Nearest(name, unset); near != "" {
+			return check.Invalidf("result %s: no parameter takes it; did you mean %s?", name, near)
+		}
+	}
+	_, err := own.Resolve(Given{}, root, []Parent{parent})
+	return err
+}

@@ -1,0 +1,334 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/tidwall/btree"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// What needs attention is derived from the records on request, so it is never out of date. The state does not know the
+// members: it reports unplaced and waiting as suspicions, which the leader confirms.
+
+const (
+	// maxConcerns bounds an answer to a few megabytes.
+	maxConcerns = 20_000
+
+	// maxInspected is how many of a job's open executions, skips and past runs are examined.
+	maxInspected = 20
+)
+
+// inspection collects the concerns for one request.
+type inspection struct {
+	query
+	now   time.Time
+	found []*orrerypb.Concern
+}
+
+// attention lists the concerns about the enabled jobs. The cost grows with the jobs that are in trouble, have open
+// executions or have ever failed.
+func (q query) attention(req *orrerypb.AttentionRequest, r *orrerypb.Response) error {
+	in, index := &inspection{query: q, now: wire.Time(req.NowNs)}, &q.s.jobIndex
+	related, err := q.relatedTo(req.Job)
+	if err != nil {
+		return err
+	}
+	each := func(jobs *btree.Set[uint64], inspect func(uid uint64)) {
+		for _, uid := range related {
+			if jobs.Contains(uid) {
+				inspect(uid)
+			}
+		}
+		jobs.Scan(func(uid uint64) bool {
+			if r.Cut = len(in.found) >= maxConcerns; r.Cut || related != nil {
+				return false
+			}
+			inspect(uid)
+			return true
+		})
+	}
+	each(&index.troubled, in.troubled)
+	each(&index.maybeUnplaced, in.waits)
+	if q.s.kv.count(treeSpace) > 0 {
+		each(&index.hasFailed, in.strandedBehind)
+	}
+	r.Concerns = in.found
+	return nil
+}
+
+// relatedTo returns a job, those that depend on it, and those that it runs after; nil for "".
+func (q query) relatedTo(name string) ([]uint64, error) {
+	if name == "" {
+		return nil, nil
+	}
+	uid, ok := q.lookup(name)
+	if !ok {
+		return nil, noJob(name)
+	}
+	all := descendants(q.t, uid, edgeAny, func(uid uint64) string { return (&lazyJob{q: q, uid: uid}).name() })
+	def, _ := q.jobNamed(name)
+	for _, before := range q.chainOf(def)[1:] {
+		all = append(all, before.Record.Uid)
+	}
+	return all, nil
+}
+
+// watched returns the state of a job, or nil if it is disabled or the reader may not see it.
+func (in *inspection) watched(uid uint64) *orrerypb.JobState {
+	if in.hidesJob(uid) || in.s.jobIndex.disabled.Contains(uid) {
+		return nil
+	}
+	return loadJob(in.t, uid)
+}
+
+func (in *inspection) add(j *orrerypb.JobState, kind attention.Kind, since, at int64) *orrerypb.Concern {
+	c := ConcernOf(j, kind, in.now)
+	c.SinceNs, c.AtNs, c.Streak = since, at, (&lazyJob{q: in.query, uid: j.Uid}).streakRecord()
+	in.found = append(in.found, c)
+	return c
+}
+
+// blame names the job whose run cures a concern, and its execution that can be repaired, which may be nil.
+func (in *inspection) blame(c *orrerypb.Concern, culprit *orrerypb.JobState, broken *orrerypb.ExecutionRecord) {
+	if c.Foreign = in.hidesJob(culprit.Uid); c.Foreign {
+		c.Culprit = foreignJob(culprit.Scope)
+		return
+	}
+	c.Culprit, c.Elsewhere = culprit.Name, (&lazyJob{q: in.query, uid: culprit.Uid}).text(jobExecutor) == orrery.ExecutorElsewhere
+	switch {
+	case broken == nil || broken.SkippedToNs != 0 || !in.sees(broken.Scope):
+	case broken.RepairedBy == 0:
+		c.Broken = broken.Id
+	case slices.Contains(openIDs(in.t, culprit.Uid), broken.RepairedBy):
+		c.Repairing = broken.RepairedBy
+	}
+}
+
+// troubled adds what the state of a job says: failed, paused, missed and late.
+func (in *inspection) troubled(uid uint64) {
+	j := in.watched(uid)
+	if j == nil {
+		return
+	}
+	pause := in.s.catalog.current(refOf(wire.KindPause, FailurePause(j))).GetNamed().GetPause()
+	paused := j.PausedAfter && pause != nil && pause.ResumedNs == 0 && cmp.Or(pause.Scope, j.Scope) == j.Scope
+	if failing := isFailure(j.LastOutcome); paused || failing || j.BookingsFailed > 0 {
+		c := in.add(j, ifElse(paused, attention.Paused, attention.Failed), j.LastErrorNs, j.LastErrorNs)
+		c.SinceNs, c.Bookings = cmp.Or(c.Streak.GetSinceNs(), c.SinceNs), j.BookingsFailed
+		if last := loadExecution(in.t, j.LastFailure); last != nil && in.sees(last.Scope) && (paused || failing) {
+			c.Execution = last.Id
+			in.blame(c, j, last)
+			if link := in.brokenLink(j); link != nil && c.Repairing == 0 && link.Root != link.Id {
+				in.blame(c, j, link)
+			}
+		} else {
+			in.blame(c, j, nil)
+		}
+	}
+	if orrery.News(j.Trouble)&orrery.NewsMissed != 0 {
+		in.missed(j)
+	}
+	if j.Late != nil && j.Finish != nil {
+		in.late(j)
+	}
+}
+
+// missed adds the latest skip of a job that has missed a due time, unless the job has run since.
+func (in *inspection) missed(j *orrerypb.JobState) {
+	lazy := &lazyJob{q: in.query, uid: j.Uid}
+	ran := max(j.LastSuccessNs, j.LastErrorNs)
+	if j.LastSkipNs <= ran || lazy.runsNow() || lazy.unplaced() { // waits reports the last
+		return
+	}
+	var first, last *orrerypb.ExecutionRecord
+	in.latest(skipPrefix(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
+		if x.Missed && x.ClosedNs > ran {
+			first, last = x, cmp.Or(last, x)
+		}
+		return x.ClosedNs > ran
+	})
+	if last == nil && j.SkipsKept > 0 {
+		return // the miss is older than its last run
+	}
+	c := in.add(j, attention.Missed, cmp.Or(first.GetDueNs(), first.GetCreatedNs(), j.LastSkipNs), cmp.Or(last.GetClosedNs(), j.LastSkipNs))
+	c.Execution = last.GetId()
+	in.blame(c, j, last)
+	if len(last.GetWaitsFor()) > 0 { // running it again would use what is not there
+		if culprit, broken := in.failedBefore(last.WaitsFor, last); culprit != nil {
+			in.blame(c, culprit, broken)
+		}
+	}
+}
+
+// late adds the report that a job's finish_by cannot hold.
+func (in *inspection) late(j *orrerypb.JobState) {
+	c := in.add(j, attention.Late, j.Late.DueNs, min(j.Late.ByNs, in.now.UnixNano()))
+	c.Late = j.Late
+	in.maskForecast(c.Late)
+	if uid, ok := lookupName(in.t, j.Late.Path[0]); ok {
+		culprit := loadJob(in.t, uid)
+		in.blame(c, culprit, in.failureOn(culprit, j.Late.Date))
+	} else {
+		c.Culprit, c.Foreign = j.Late.Path[0], true
+	}
+}
+
+// waits adds that the latest due time of a job found no member, or else the oldest execution that has waited for long.
+// It also adds the oldest that waits for a job that has failed.
+func (in *inspection) waits(uid uint64) {
+	if in.hidesJob(uid) {
+		return
+	}
+	lazy := &lazyJob{q: in.query, uid: uid}
+	enabled := lazy.number(stateDisabled) == 0
+	reported, stranded := enabled && lazy.unplaced(), !enabled
+	if reported {
+		j, last := lazy.brief().State, loadExecution(in.t, slices.Max(pastIDs(in.t, uid)))
+		c := in.add(j, attention.Unplaced, cmp.Or(last.DueNs, last.CreatedNs), last.ClosedNs)
+		c.Execution = last.Id
+		in.blame(c, j, last)
+	}
+	left := maxInspected
+	in.t.scan(openPrefix(uid), "", func(key, _ string) bool {
+		open := &lazyExecution{q: in.query, id: lastNumber(key)}
+		if left--; open.attempts() > 0 || !open.visible() {
+			return left > 0
+		}
+		switch x := open.decoded(); {
+		case x.Backfill != 0:
+		case !reported && in.hasWaitedLong(x):
+			reported = true
+			in.add(lazy.brief().State, attention.Waiting, max(x.CreatedNs, x.ReleasedNs), in.now.UnixNano()).Execution = x.Id
+		case !stranded && awaitsJobs(x):
+			if culprit, broken := in.failedBefore(x.WaitsFor, x); culprit != nil {
+				stranded = true
+				since := max(x.CreatedNs, broken.ClosedNs)
+				c := in.add(lazy.brief().State, attention.Stranded, since, since)
+				c.Execution = x.Id
+				in.blame(c, culprit, broken)
+			}
+		}
+		return left > 0
+	})
+}
+
+// hasWaitedLong reports whether an execution has waited long for other runs of its job, a member or resources. Other
+// waits are planned, and may take hours.
+func (in *inspection) hasWaitedLong(x *orrerypb.ExecutionRecord) bool {
+	wait := gate.WaitOf(x)
+	return (wait == gate.ForOverlap || wait == gate.ForMember) && in.now.Sub(wire.Time(max(x.CreatedNs, x.ReleasedNs))) > attention.LongWait
+}
+
+// failedBefore returns one of the jobs that a waiter waits for, or one that they run after, which has failed on the
+// waiter's date and will not run for it again by itself. It returns nil if there is none.
+func (in *inspection) failedBefore(names []string, waiter *orrerypb.ExecutionRecord) (*orrerypb.JobState, *orrerypb.ExecutionRecord) {
+	seen := map[string]bool{}
+	for names = slices.Clone(names); len(names) > 0 && len(seen) < maxLinked; names = names[1:] {
+		uid, ok := lookupName(in.t, names[0])
+		if !ok || seen[names[0]] {
+			continue
+		}
+		seen[names[0]] = true
+		j := loadJob(in.t, uid)
+		def, next := in.s.withSchedule(in.t, uid, j.Version), wire.Time(dueOf(j))
+		if !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) == orrery.Date(waiter.Date) {
+			continue
+		}
+		if x := in.failureOn(j, waiter.Date); x != nil {
+			return j, x
+		}
+		if j.Open == 0 && EndOn(j.Ends, orrery.Date(waiter.Date)) == orrery.OutcomeNone {
+			names = append(names, namesOfNeeds(def.Record.Job.Needs)...)
+		}
+	}
+	return nil, nil
+}
+
+// failureOn returns the execution to repair if a job has failed on a date and has no open execution, or else nil.
+func (in *inspection) failureOn(j *orrerypb.JobState, date int32) (failure *orrerypb.ExecutionRecord) {
+	if j.Open > 0 {
+		return nil
+	}
+	if x := in.brokenLink(j); x != nil && x.Date == date {
+		return x
+	}
+	if isFailure(uint32(EndOn(j.Ends, orrery.Date(date)))) {
+		in.latest(pastPrefix(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
+			if x.Date == date && isFailure(x.Outcome) {
+				failure = x
+			}
+			return failure == nil
+		})
+	}
+	return failure
+}
+
+// brokenLink returns the latest execution of a job within a chain if that has failed and was not repaired, or else nil.
+// Later runs of the job alone do not count: they began chains of their own.
+func (in *inspection) brokenLink(j *orrerypb.JobState) (broken *orrerypb.ExecutionRecord) {
+	hasNeeds := (&lazyJob{q: in.query, uid: j.Uid}).text(jobNeeds) != ""
+	in.latest(pastPrefix(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
+		if x.Backfill != 0 || hasNeeds && len(x.Parents) == 0 {
+			return true
+		}
+		if isFailure(x.Outcome) && x.RepairedBy == 0 {
+			broken = x
+		}
+		return false
+	})
+	return broken
+}
+
+// strandedBehind adds the jobs that a failure of a job keeps from running in its chain, and that have not run since.
+func (in *inspection) strandedBehind(uid uint64) {
+	lazy := &lazyJob{q: in.query, uid: uid}
+	if _, has := firstID(in.t, edgePrefix(lazy.name())); !has || in.s.jobIndex.disabled.Contains(uid) {
+		return
+	}
+	culprit := lazy.brief().State
+	broken := in.brokenLink(culprit)
+	if broken == nil {
+		return
+	}
+	tree := loadTree(in.t, broken.Root)
+	if tree == nil || tree.Open > 0 {
+		return
+	}
+	joins := map[string]bool{culprit.Name: false} // the stranded jobs: whether one also needs a job that is not
+	for queue := []string{culprit.Name}; len(queue) > 0 && len(joins) < maxLinked; queue = queue[1:] {
+		for _, uid := range dependentIDs(in.t, queue[0]) {
+			j := loadJob(in.t, uid)
+			if _, known := joins[j.Name]; known || !enabled(j) || j.Open > 0 || max(j.LastSuccessNs, j.LastErrorNs) > broken.ClosedNs || slices.Contains(tree.Decided, uid) {
+				continue
+			}
+			def := in.s.definition(in.t, uid, j.Version)
+			onSuccess := func(n orrery.Need) bool { return n.Job == queue[0] && n.On.Matches(orrery.OutcomeSucceeded) }
+			if def.Record.CreatedNs > broken.ClosedNs || !slices.ContainsFunc(def.Job.Needs, onSuccess) {
+				continue
+			}
+			other := func(n orrery.Need) bool { _, stranded := joins[n.Job]; return !stranded }
+			joins[j.Name] = joins[queue[0]] || len(broken.Parents) > 0 && def.Job.Join == orrery.JoinAll && slices.ContainsFunc(def.Job.Needs, other)
+			if queue = append(queue, j.Name); !in.hidesJob(uid) {
+				c := in.add(j, attention.Stranded, broken.ClosedNs, broken.ClosedNs)
+				c.Join = joins[j.Name]
+				in.blame(c, culprit, broken)
+			}
+		}
+	}
+}
+
+// latest gives visit the latest executions in an index, newest first, until it returns false.
+func (in *inspection) latest(prefix string, visit func(*orrerypb.ExecutionRecord) bool) {
+	left := maxInspected
+	in.t.scanDown(prefix, "", func(key, _ string) bool {
+		left--
+		return visit(loadExecution(in.t, lastNumber(key))) && left > 0
+	})
+}

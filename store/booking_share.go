@@ -1,0 +1,84 @@
+package store
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Bookings have two limits, their number and their bytes, and follow both rules of share.go: done ones are dropped,
+// and waiting ones refused. They belong to their job, and so move with it to another scope.
+var (
+	waitingTable = bookingTable(func(value string) bool {
+		return peekNumber(value, bookingExecution)+peekNumber(value, bookingOutcome) == 0
+	})
+	doneTable = bookingTable(func(value string) bool { return peekNumber(value, bookingOutcome) != 0 })
+)
+
+// bookingTable returns the table of some bookings. Their owner is the uid of their job.
+func bookingTable(belongs func(value string) bool) *table {
+	return &table{bookingSpace, func(key, value string) (row, bool) {
+		uid, name := key[len(bookingSpace):][:16], key[len(bookingSpace)+17:]
+		return row{owner: uid, size: int64(bookingSize(name, value))}, belongs(value)
+	}}
+}
+
+// waitingFill returns the number and the bytes of the bookings that wait. The index of jobs must be current.
+func (s *State) waitingFill(t *tx, scope string) (rows, bytes fill) {
+	rows.limit, bytes.limit = int64(s.maxBookings), bookingBytesKept
+	for uid, a := range t.ledger(waitingTable).accounts {
+		if rows.all, bytes.all = rows.all+a.rows, bytes.all+a.size; s.jobIndex.scopes[parseNumber(uid)] == scope {
+			rows.own, bytes.own = rows.own+a.rows, bytes.own+a.size
+		}
+	}
+	return rows, bytes
+}
+
+// checkRoomToWait refuses another waiting booking beyond a scope's quota or share.
+func (c *transaction) checkRoomToWait(scope string) *orrerypb.Answer {
+	scarce := mayBeScarce(int64(c.t.kv.count(bookingSpace)), int64(c.s.maxBookings)) || mayBeScarce(int64(c.meta.BookingBytes), bookingBytesKept)
+	if refused := c.checkQuota(scope, orrery.QuotaBookings, 1); refused != nil || !scarce || c.s.teamOf(scope) == "" {
+		return refused
+	}
+	c.flush() // updates the index
+	const cure = "cancel some that wait, or let them run"
+	rows, bytes := c.s.waitingFill(c.t, scope)
+	if refused := c.checkShare(scope, rows, 1, "bookings", cure); refused != nil {
+		return refused
+	}
+	return c.checkShare(scope, bytes, 1, TableBookingBytes, cure)
+}
+
+// mostDone returns the job that loses a done booking at the limit: in the team that has most, the job that has most.
+func (c *transaction) mostDone() (uid uint64, some bool) {
+	if !c.s.hasTeams() {
+		return lastID(c.t, doneCountSpace)
+	}
+	c.flush() // updates the index
+	type team struct {
+		all, most int64
+		job       uint64 // that has most
+	}
+	teams, byBytes := map[string]team{}, c.meta.BookingBytes >= bookingBytesKept
+	for owner, a := range c.t.ledger(doneTable).accounts {
+		job, n := parseNumber(owner), a.rows
+		if byBytes {
+			n = a.size
+		}
+		name := c.s.teamOf(c.s.jobIndex.scopes[job])
+		t := teams[name]
+		if t.all += n; n > t.most || n == t.most && job > t.job {
+			t.most, t.job = n, job
+		}
+		teams[name] = t
+	}
+	var most team
+	for _, name := range slices.Sorted(maps.Keys(teams)) {
+		if teams[name].all > most.all {
+			most = teams[name]
+		}
+	}
+	return most.job, most.job != 0
+}

@@ -1,0 +1,144 @@
+package store
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// The jobs after an execution get more of it than its record shows: a longer end of its output, and its secret results,
+// sealed. RunAttempt says which results are secret, and each slot keeps its Handed until the execution closes.
+
+// handOver returns what the jobs after an execution need from its attempts, or nil if there are none.
+func (c *transaction) handOver(x *execution) (h *orrerypb.HandOver) {
+	if !c.raisedTo(versionHandOver) {
+		return nil
+	}
+	for _, uid := range dependentIDs(c.t, x.JobName) {
+		h = cmp.Or(h, &orrerypb.HandOver{})
+		if child := c.job(uid); c.getsSecretsOf(child, x.Scope) {
+			h.Secret = append(h.Secret, child.def.Job.SecretResults(x.JobName)...)
+		}
+	}
+	if h != nil {
+		h.Secret = slices.Compact(slices.Sorted(slices.Values(h.Secret)))
+	}
+	return h
+}
+
+// keepHanded keeps what the result of a slot's attempt has for the jobs after it.
+func keepHanded(x *execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
+	if x.HandOver == nil || result.GetHanded() == nil && len(result.GetOutput()) <= orrery.MaxOutputTail {
+		return
+	}
+	slot.Handed = cmp.Or(proto.CloneOf(result.Handed), &orrerypb.Handed{Cut: result.Truncated}) // an earlier release sends none
+	if len(slot.Handed.Output) == 0 && len(result.Output) > orrery.MaxOutputTail {
+		slot.Handed.Output = result.Output
+	}
+}
+
+// takeHanded removes the output that the slots of a closing execution hold, and returns that of all, one after another.
+func takeHanded(x *execution) *orrerypb.Handed {
+	var output, stdout []byte
+	cut := false
+	for _, slot := range x.Slots {
+		result, h := lastAttempt(slot).GetResult(), slot.Handed
+		own := firstOf(h.GetOutput(), result.GetOutput())
+		output, stdout = append(output, own...), append(stdout, firstOf(h.GetStdout(), own)...)
+		cut = cut || h.GetCut() || h == nil && result.GetTruncated()
+		if slot.Handed = nil; len(h.GetSealed()) > 0 {
+			slot.Handed = &orrerypb.Handed{Sealed: h.Sealed} // for a repair
+		}
+	}
+	x.HandOver = nil
+	if slices.Equal(stdout, output) {
+		stdout = nil
+	}
+	const most = orrery.MaxChainOutput
+	return &orrerypb.Handed{Output: output[:min(len(output), most)], Stdout: stdout[:min(len(stdout), most)], Cut: cut}
+}
+
+func firstOf(text, otherwise []byte) []byte {
+	if len(text) > 0 {
+		return text
+	}
+	return otherwise
+}
+
+// asParent returns the part of an execution that its children see.
+func (c *transaction) asParent(x *execution, handed *orrerypb.Handed) *orrerypb.Parent {
+	p := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: x.Outcome, Output: handed.Output}
+	if !c.raisedTo(versionValues) {
+		return p
+	}
+	for _, slot := range x.Slots { // the first that is not 0
+		p.ExitCode = cmp.Or(p.ExitCode, lastAttempt(slot).GetResult().GetExitCode())
+	}
+	p.Results, p.LeftOut = ResultsOf(x.ExecutionRecord)
+	if c.raisedTo(versionHandOver) {
+		p.Stdout, p.Cut = handed.Stdout, handed.Cut
+		if sealed := sealedResults(x.ExecutionRecord, p.LeftOut); len(sealed) > 0 {
+			p.Sealed = &orrerypb.Values{Sealed: sealed, Scope: x.Scope}
+		}
+	}
+	return p
+}
+
+// sealedResults returns the sealed values for the results of [ResultsOf], by path.
+func sealedResults(x *orrerypb.ExecutionRecord, leftOut []string) map[string][]byte {
+	switch {
+	case x.Marked:
+		return x.SealedResults
+	case !x.ByMember:
+		return first(x.Slots).GetHanded().GetSealed()
+	}
+	all, byMember := map[string][]byte{}, resultsByMember(x)
+	for _, member := range slices.Sorted(maps.Keys(byMember)) {
+		if own := byMember[member]; !slices.Contains(leftOut, member) {
+			for path, sealed := range own.Sealed {
+				name, rest := orrery.Parent{Results: own.Plain}.ResultPath(path)
+				all[name+"."+member+rest] = sealed
+			}
+		}
+	}
+	return all
+}
+
+// MarkedResults returns the results of a repair that is marked as done: those of the old execution, overridden by the
+// given ones.
+func MarkedResults(old *orrerypb.ExecutionRecord, given *orrerypb.Repair) (results map[string]string, sealed map[string][]byte) {
+	former, leftOut := ResultsOf(old)
+	results, sealed = map[string]string{}, map[string][]byte{}
+	maps.Copy(results, former)
+	maps.Copy(results, given.Results)
+	for path, value := range sealedResults(old, leftOut) {
+		if name, _ := (orrery.Parent{Results: given.Results}).ResultPath(path); name == "" {
+			sealed[path] = value
+		}
+	}
+	maps.Copy(sealed, given.Sealed)
+	return results, sealed
+}
+
+// getsSecretsOf reports whether secret values from a scope reach a job. They do not enter another defined scope, whose
+// writers could have their job print them.
+func (c *transaction) getsSecretsOf(j *job, scope string) bool {
+	return j.Scope == scope || c.s.catalog.Scope(j.Scope) == nil
+}
+
+// receive returns what a job gets of its parents.
+func (c *transaction) receive(j *job, parents []*orrerypb.Parent) []*orrerypb.Parent {
+	parents = slices.Clone(parents)
+	for i, p := range parents {
+		if p.Sealed != nil && !c.getsSecretsOf(j, p.Sealed.Scope) {
+			parents[i] = proto.CloneOf(p)
+			parents[i].Sealed = nil
+		}
+	}
+	return parents
+}

@@ -1,0 +1,144 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// logIn stores a login as a member does, and returns its holder. One of an earlier release has no person.
+func (s *script) logIn(person, name string, groups ...string) *orrerypb.Author {
+	return s.admitBy(&orrerypb.Author{Who: name, Person: person}, &orrerypb.TokenRecord{Name: name, Groups: groups})
+}
+
+func (s *script) revokeBy(author *orrerypb.Author, who string) string {
+	return s.send(author, writeToken(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_RevokeBy{RevokeBy: who}}))
+}
+
+// released returns a script whose state has the version before people, and the job a in scope shop.
+func released(t *testing.T) *script {
+	s := newScript()
+	t.Cleanup(func() { s.state.Close() })
+	s.run(fmt.Sprint("raise-version ", versionPeople-1))
+	s.run("put a scope=shop")
+	return s
+}
+
+func TestWhatAnEntryWithAnAtSignMatches(t *testing.T) {
+	const x = "x@example.com"
+	for name, c := range map[string]struct {
+		before, after string // the entry before and after the upgrade; "": there is none, or it stays
+		person, group bool
+	}{
+		"an address":                 {after: "X@example.com", person: true},
+		"an address with its prefix": {after: "user:" + x, person: true},
+		"a group":                    {after: "group:X@example.com", group: true},
+		"a released entry":           {before: x, person: true, group: true},
+		"which survives an edit":     {before: x, after: x, person: true, group: true},
+		"until it gets a prefix":     {before: x, after: "user:" + x, person: true},
+		"and does not spread":        {before: "y@example.com", after: x, person: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := released(t)
+			s.define("shop", slices.DeleteFunc([]string{c.before}, func(e string) bool { return e == "" })...)
+			holders := map[*orrerypb.Author]bool{s.logIn("", x, x): c.person, s.logIn("", "eve@example.com", x, "eve@example.com"): c.group}
+			s.run(fmt.Sprint("raise-version ", Version))
+			if c.after != "" {
+				s.define("shop", c.after, "others")
+			}
+			holders[s.logIn("i#x", x, x)] = c.person
+			holders[s.logIn("i#m", x+" (account 1)", x)] = c.group
+			holders[&orrerypb.Author{Way: WayProxy, Who: "X@example.com", Groups: []string{"X@example.com"}}] = c.person
+			holders[&orrerypb.Author{Way: WayProxy, Who: "eve", Groups: []string{x}}] = c.group
+			holders[&orrerypb.Author{Way: WayProxy, Who: "eve", Groups: []string{"user:" + x, "group:" + x}}] = false
+			for holder, may := range holders {
+				if got := s.as(holder, "run a"); (got[:4] == "done") != may {
+					t.Errorf("%v: %s", holder, got)
+				}
+			}
+			if got := AmbiguousEntries(s.state.catalog.current(refOf(wire.KindScope, "shop"))); (len(got) > 0) != (c.person && c.group) {
+				t.Errorf("ambiguous: %q", got)
+			}
+		})
+	}
+}
+
+func TestPeopleAreNamesUntilAllServersAreUpgraded(t *testing.T) {
+	s := released(t)
+	s.define("shop", "x@example.com", "devs")
+	begins(t, s.as(s.logIn("i#m", "m", "x@example.com"), "run a"), "done")
+	begins(t, s.as(s.logIn("i#n", "n", "group:x@example.com"), "run a"), "not_found")
+	older := s.logIn("i#a", "ann", "devs")
+	s.logIn("i#a", "anna")
+	begins(t, s.revokeBy(nil, "anna"), "done")
+	begins(t, s.as(older, "run a"), "done")
+	begins(t, s.as(&orrerypb.Author{Way: WayProxy, Who: "bob", Groups: []string{"devs"}, Proxy: 99}, "run a"), "done")
+}
+
+func TestTheLatestLoginDecides(t *testing.T) {
+	const ann = "ann@example.com"
+	s := scripted(t, "put a scope=shop")
+	s.define("shop", "devs")
+	ofRelease, ofImpostor := s.logIn("", ann, "devs", ann), s.logIn("", ann)
+	older, namesake := s.logIn("i#1", ann, "devs", ann), s.logIn("j#1", "ann (account 2)", "devs")
+	begins(t, s.as(ofRelease, "run a"), "done")
+	begins(t, s.as(ofImpostor, "run a"), "not_found") // a name gives nothing
+
+	s.logIn("i#1", ann, ann)
+	begins(t, s.as(older, "run a"), "not_found")
+	begins(t, s.as(ofRelease, "run a"), "not_found")
+	begins(t, s.as(namesake, "run a"), "done")
+
+	end := func() *orrerypb.Command {
+		return writeToken(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_EndLogins{EndLogins: true}})
+	}
+	begins(t, s.send(namesake, end()), "forbidden: only members")
+	begins(t, s.send(&orrerypb.Author{Who: ann, Person: "i#1"}, end()), "done")
+	begins(t, s.as(older, "run a"), "forbidden")
+	begins(t, s.as(ofRelease, "run a"), "forbidden")
+	begins(t, s.as(namesake, "run a"), "done")
+}
+
+func TestANamesakeDisplacesNoLogin(t *testing.T) {
+	s := scripted(t, "put a scope=shop")
+	s.define("shop", orrery.Everyone)
+	ann, first := s.logIn("i#1", "ann"), s.logIn("i#2", "ann")
+	for i := range loginsKept {
+		s.logIn("i#2", ifElse(i%2 == 0, "ann", fmt.Sprint("name", i)))
+	}
+	begins(t, s.as(ann, "run a"), "done")
+	begins(t, s.as(first, "run a"), "forbidden")
+}
+
+func TestAnyNameOfAPersonRevokesAll(t *testing.T) {
+	for _, who := range []string{"Old@example.com", "between", "between (account 1)", "new@example.com", "i#1"} {
+		s := scripted(t, "put a scope=shop")
+		s.send(nil, writeNamed(options{}, wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{"shop"}, Roles: map[orrery.Role][]string{orrery.RoleAdmin: {"*"}}}), &orrerypb.WriteNamed{}))
+		ofRelease, old, other := s.logIn("", "old@example.com"), s.logIn("i#1", "old@example.com"), s.logIn("i#2", "bob")
+		ci := s.admitBy(old, &orrerypb.TokenRecord{Name: "ci", Scope: "shop", Role: uint32(orrery.RoleRun)})
+		s.revoke(old)
+		s.revoke(s.logIn("i#1", "between (account 1)"))
+		latest := s.logIn("i#1", "new@example.com")
+		begins(t, s.as(ci, "run a"), "done")
+		begins(t, s.revokeBy(nil, ""), "not_found")
+		begins(t, s.revokeBy(nil, who), "done")
+		for _, holder := range []*orrerypb.Author{ofRelease, ci, latest} {
+			begins(t, s.as(holder, "run a"), "forbidden")
+		}
+		begins(t, s.as(other, "run a"), "done")
+	}
+}
+
+func TestAProxyVouchesWhileItsTokenIsValid(t *testing.T) {
+	s := scripted(t, "put a scope=shop")
+	s.define("shop", "devs")
+	proxy := s.admit(&orrerypb.TokenRecord{Name: "gate", Scope: orrery.AllScopes, Role: uint32(orrery.RoleAdmin), Proxy: true})
+	bob := &orrerypb.Author{Way: WayProxy, Who: "bob", Groups: []string{"devs"}, Proxy: proxy.Token}
+	begins(t, s.as(bob, "run a"), "done")
+	s.revoke(proxy)
+	begins(t, s.as(bob, "run a"), "forbidden: the token of the proxy")
+}

@@ -1,0 +1,124 @@
+package store
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// The closed list of shared tables in Fill.of. The first ones drop rows when they are full, and the others refuse them.
+const (
+	TableAudit         = "audit"
+	TableHistory       = "history" // in bytes
+	TableNotifications = "notifications"
+	TableLogins        = "logins"
+
+	TableTokens       = "tokens"
+	TableSecrets      = "secrets"
+	TableCalendars    = wire.KindCalendar + "s"
+	TablePauses       = wire.KindPause + "s"
+	TableResources    = wire.KindResource + "s"
+	TableScopes       = wire.KindScope + "s"
+	TableTriggers     = "triggers"
+	TableBackfills    = "backfills"
+	TableBookings     = "bookings"
+	TableBookingBytes = "bytes of bookings"
+)
+
+// quotas lists the quotas of the scopes that the reader sees, with their use at a time.
+func (q query) quotas(at int64) (all []*orrerypb.Fill) {
+	for _, name := range slices.Sorted(maps.Keys(q.s.catalog.orEmpty().scopes)) {
+		for _, quota := range orrery.Quotas() {
+			limit, ok := q.s.catalog.Scope(name).Quota(quota)
+			if !ok || !q.sees(name) {
+				continue
+			}
+			f := &orrerypb.Fill{Of: string(quota), Scope: name, Used: q.s.usedOf(q.t, name, quota, at), Limit: limit}
+			if quota == orrery.QuotaRuns {
+				f.Waiting = uint64(len(allIDs(q.t, wantsPrefix(orrery.RunsResource(name)))))
+			}
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+// fullTables lists the tables that refuse the reader, or drop rows that the reader sees.
+func (q query) fullTables() []*orrerypb.Fill {
+	s, t := q.s, q.t
+	rows := func(space string) int64 { return int64(s.kv.count(space)) }
+	all := slices.Concat(
+		q.refusing(TableTokens, rows(tokenSpace), orrery.MaxTokens, func(scope string) fill { return tokenFill(t, scope) }),
+		q.refusing(TableSecrets, rows(secretSpace), secretsKept, func(scope string) fill { return secretFill(t, scope) }),
+		q.refusing(TableTriggers, rows(watchSpace), MaxWatches, fillsOf(MaxWatches, func() map[string]int64 { return s.watchesByScope(t) })),
+		q.refusing(TableBackfills, rows(backfillSpace), backfillsKept, fillsOf(backfillsKept, func() map[string]int64 {
+			open, _ := s.backfillsByScope(t)
+			return lengths(open)
+		})),
+		q.refusing(TableBookings, rows(bookingSpace), int64(s.maxBookings), func(scope string) fill { f, _ := s.waitingFill(t, scope); return f }),
+		q.refusing(TableBookingBytes, int64(s.meta.BookingBytes), bookingBytesKept, func(scope string) fill { _, f := s.waitingFill(t, scope); return f }),
+	)
+	for _, kind := range slices.Sorted(maps.Keys(namedKept)) {
+		limit := int64(namedKept[kind])
+		all = append(all, q.refusing(kind+"s", int64(len(s.catalog.orEmpty().versions)), limit, fillsOf(limit, func() map[string]int64 { return s.catalog.namedByScope(kind) }))...)
+	}
+	if rows(auditSpace) >= auditKept {
+		all = append(all, q.dropping(TableAudit, auditTable, auditKept)...)
+	}
+	if rows(noteSpace) >= notificationsKept {
+		all = append(all, q.dropping(TableNotifications, noticeTable, notificationsKept)...)
+	}
+	if limit := s.Config().HistoryMaxBytes; s.hasTeams() && s.meta.HistoryBytes >= limit-limit/100 { // retention keeps it just below
+		all = append(all, q.dropping(TableHistory, historyTable, limit)...)
+	}
+	if q.seesAll() && rows(tokenSpace) >= orrery.MaxLogins && t.ledger(tokenTable).size("") >= orrery.MaxLogins {
+		all = append(all, &orrerypb.Fill{Of: TableLogins, Used: orrery.MaxLogins, Limit: orrery.MaxLogins})
+	}
+	return all
+}
+
+// refusing reports a table if it is exhausted, or else the reader's teams that have used their share of it. atMost is
+// a bound on its rows, which spares counting them in a table that is far from full.
+func (q query) refusing(name string, atMost, limit int64, fillOf func(scope string) fill) (all []*orrerypb.Fill) {
+	if !mayBeScarce(atMost, limit) {
+		return nil
+	}
+	if f := fillOf(""); f.all >= limit {
+		return []*orrerypb.Fill{{Of: name, Used: f.all, Limit: limit, Exhausted: true}}
+	} else if !mayBeScarce(f.all, limit) || name == TableScopes {
+		return nil
+	}
+	for _, scope := range slices.Sorted(maps.Keys(q.s.catalog.orEmpty().scopes)) {
+		if f := fillOf(scope); q.sees(scope) && q.s.exceedsShare(scope, f, 1) {
+			all = append(all, &orrerypb.Fill{Of: name, Scope: scope, Used: f.own, Limit: limit})
+		}
+	}
+	return all
+}
+
+// dropping reports a full table, if the reader sees the team that loses its rows.
+func (q query) dropping(name string, of *table, limit int64) []*orrerypb.Fill {
+	f := &orrerypb.Fill{Of: name, Used: limit, Limit: limit}
+	if q.s.hasTeams() {
+		most := q.t.ledger(of).largest(q.s.teamOf)
+		f.Scope, f.Used = ifElse(most.group == ownerLogins, "", most.group), most.size
+	}
+	if !q.sees(f.Scope) {
+		return nil
+	}
+	return []*orrerypb.Fill{f}
+}
+
+// fillsOf returns the fill of each scope, from counts that are only made when the first is asked for.
+func fillsOf(limit int64, count func() map[string]int64) func(scope string) fill {
+	var byScope map[string]int64
+	return func(scope string) fill {
+		if byScope == nil {
+			byScope = count()
+		}
+		return fillOf(byScope, scope, limit)
+	}
+}

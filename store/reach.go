@@ -1,0 +1,85 @@
+package store
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A command is permitted by what it names: see rights.go. But chains and backfills span scopes, and a job that has moved
+// has executions in several. There a command acts only where its author has the role, and each scope in which it has
+// acted gets a row in the audit log.
+
+// reach is a sorted set of scopes. Empty, it has all.
+type reach []string
+
+func (r reach) has(scope string) bool { return len(r) == 0 || slices.Contains(r, scope) }
+
+// with returns the union of two sets.
+func (r reach) with(other reach) reach {
+	if len(r) == 0 || len(other) == 0 {
+		return nil
+	}
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(r, other))))
+}
+
+// reach returns the scopes in which the author has the role run. The author must have it somewhere.
+func (c *transaction) reach() reach {
+	if !c.raisedTo(versionReach) || c.rights.May(orrery.RoleRun, orrery.AllScopes) {
+		return nil
+	}
+	return c.rights.Where(orrery.RoleRun)
+}
+
+// touch notes that the command has created or changed an execution.
+func (c *transaction) touch(x *execution) {
+	same := func(other *execution) bool { return other.Scope == x.Scope && other.Uid == x.Uid }
+	if c.raisedTo(versionReach) && c.s.catalog.Scoped() && !slices.ContainsFunc(c.touched, same) {
+		c.touched = append(c.touched, x)
+	}
+}
+
+// auditEachScope writes the row of a command, and one for each other scope that it has touched. Each names only the jobs
+// of its own scope.
+func (c *transaction) auditEachScope(row *orrerypb.AuditRecord) {
+	jobs, scopes := map[string][]string{}, []string{}
+	for _, x := range c.touched {
+		if jobs[x.Scope] == nil {
+			scopes = append(scopes, x.Scope)
+		}
+		jobs[x.Scope] = append(jobs[x.Scope], x.JobName)
+	}
+	about := func(scope string) string {
+		if dates := strings.LastIndex(row.About, ", "); row.Action == ActionBackfillJob && dates >= 0 && jobs[scope] != nil {
+			return strings.Join(jobs[scope], ", ") + row.About[dates:]
+		}
+		return row.About
+	}
+	row.About = about(row.Scope)
+	c.addAudit(row)
+	for _, scope := range scopes {
+		if scope != row.Scope {
+			c.addAudit(&orrerypb.AuditRecord{Action: row.Action, Scope: scope, Job: jobs[scope][0], Execution: row.Execution, About: about(scope)})
+		}
+	}
+}
+
+// leaveScope is called before a job moves to another scope. Its executions stay behind. The pause of its pause_after
+// is deleted: it would hold nothing any more, and never end.
+func (c *transaction) leaveScope(j *job) {
+	if c.raisedTo(versionReach) && c.s.catalog.Scoped() {
+		j.Moved = j.Moved || c.s.catalog.Scope(j.Scope) != nil
+		c.endFailurePause(j)
+	}
+}
+
+// scopeOfExecution returns the scope of an execution that exists, without decoding it.
+func (c *transaction) scopeOfExecution(id uint64) string {
+	if x := c.executions[id]; x != nil {
+		return x.Scope
+	}
+	record, _ := c.t.get(execKey(id))
+	return peekBytes(record, executionScope)
+}

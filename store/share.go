@@ -1,0 +1,205 @@
+package store
+
+import (
+	"cmp"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// No team uses up a table that all share. A table that drops rows when it is full takes them from the team that has
+// most. A table that refuses rows gives a team only its [orrery.Share] of what the others leave.
+//
+// A team is a defined scope. Labels cost nothing to invent, so they count as one with what has no scope. Only those who
+// may write in the whole cluster add such rows, and they may fill a table.
+
+// ownerLogins owns the audit rows of logins. Anyone with an account can add those, so they must not displace the
+// rows about the cluster. It is not a valid name of a scope.
+const ownerLogins = "/logins"
+
+var (
+	auditAction   = fieldOf((*orrerypb.AuditRecord)(nil), "action")
+	noticeScope   = fieldOf((*orrerypb.Notification)(nil), "scope")
+	requestScope  = fieldOf((*orrerypb.RequestRecord)(nil), "scope")
+	requestIssued = fieldOf((*orrerypb.RequestRecord)(nil), "issued_ns")
+	secretScope   = fieldOf((*orrerypb.SecretRecord)(nil), "scope")
+)
+
+// The tables that drop rows. A row's age is its key in the index by which retention finds the oldest.
+var (
+	auditTable = &table{auditSpace, func(key, value string) (row, bool) {
+		if action := peekBytes(value, auditAction); action == ActionLogIn || action == ActionEndLogin {
+			return row{ownerLogins, 1, key}, true
+		}
+		return row{peekBytes(value, auditScope), 1, key}, true
+	}}
+	noticeTable = &table{noteSpace, func(key, value string) (row, bool) {
+		return row{peekBytes(value, noticeScope), 1, key}, true
+	}}
+	requestTable = &table{requestSpace, func(key, value string) (row, bool) {
+		return row{peekBytes(value, requestScope), 1, requestAgeKey(int64(peekNumber(value, requestIssued)), key[len(requestSpace):])}, true
+	}}
+	historyTable = &table{execSpace, func(key, value string) (row, bool) {
+		if peekNumber(value, executionOutcome) == 0 {
+			return row{}, false
+		}
+		return row{peekBytes(value, executionScope), int64(len(value)), closedKey(int64(peekNumber(value, executionClosed)), lastNumber(key))}, true
+	}}
+)
+
+// The tables that refuse rows. Logins are the tokens without a scope, and tokens are ordered by their end.
+var (
+	tokenTable = &table{tokenSpace, func(key, value string) (row, bool) {
+		return row{peekBytes(value, tokenScope), 1, instant(int64(peekNumber(value, tokenExpires))) + key}, true
+	}}
+	secretTable = &table{secretSpace, func(_, value string) (row, bool) {
+		return row{owner: peekBytes(value, secretScope), size: 1}, true
+	}}
+)
+
+// hasTeams reports whether the rules of this file apply.
+func (s *State) hasTeams() bool { return s.meta.Version >= versionShares && s.catalog.Scoped() }
+
+// teamOf returns the team that the rows of a scope count for, or "".
+func (s *State) teamOf(scope string) string {
+	if scope == ownerLogins || s.hasTeams() && s.catalog.Scope(scope) != nil {
+		return scope
+	}
+	return ""
+}
+
+// nextToDrop returns the key in an index by age of the row that a full table drops, or "" if it has none.
+func (s *State) nextToDrop(t *tx, of *table, index string) string {
+	if !s.hasTeams() {
+		return firstKey(t, index)
+	}
+	return t.ledger(of).largest(s.teamOf).oldest
+}
+
+// askingTeam returns the team that the stored answer to the current command counts for: one in which the author acts,
+// even if the command was refused for reaching into another.
+func (c *transaction) askingTeam() string {
+	if !c.s.hasTeams() {
+		return ""
+	}
+	if c.rights.May(orrery.RoleRun, c.scope) {
+		return c.s.teamOf(c.scope)
+	}
+	return c.s.teamOf(cmp.Or(append(c.rights.Where(orrery.RoleRun), c.rights.Where(orrery.RolePing)...)...))
+}
+
+// fill is how full a table is, for one scope.
+type fill struct {
+	own, all, limit int64 // all includes own
+}
+
+func fillOf(byScope map[string]int64, scope string, limit int64) fill {
+	f := fill{own: byScope[scope], limit: limit}
+	for _, n := range byScope {
+		f.all += n
+	}
+	return f
+}
+
+// mayBeScarce reports whether a team may have used its share of a table with so many rows.
+func mayBeScarce(rows, limit int64) bool { return rows >= orrery.Share(limit) }
+
+// share returns how much the scope may have if it is a team.
+func (f fill) share() int64 { return orrery.Share(f.limit - (f.all - f.own)) }
+
+// exceedsShare reports whether n more rows would take a scope beyond its share.
+func (s *State) exceedsShare(scope string, f fill, n int64) bool {
+	return n > 0 && s.teamOf(scope) != "" && f.own+n > f.share()
+}
+
+// checkShare refuses n more rows beyond a scope's share. things names the rows, and cure says how to get fewer.
+func (c *transaction) checkShare(scope string, f fill, n int64, things, cure string) *orrerypb.Answer {
+	if !c.s.exceedsShare(scope, f, n) {
+		return nil
+	}
+	return refuse(orrery.Conflict, "scope %s has %d of the %d %s that the cluster keeps, and must leave room for other scopes; %s", scope, f.own, f.limit, things, cure)
+}
+
+func secretFill(t *tx, scope string) fill {
+	return fill{t.ledger(secretTable).size(scope), int64(t.kv.count(secretSpace)), secretsKept}
+}
+
+func tokenFill(t *tx, scope string) fill {
+	l := t.ledger(tokenTable)
+	return fill{l.size(scope), int64(t.kv.count(tokenSpace)) - l.size(""), orrery.MaxTokens}
+}
+
+// namedByScope counts the definitions of a kind.
+func (c *Catalog) namedByScope(kind string) map[string]int64 {
+	n := map[string]int64{}
+	for ref := range c.orEmpty().versions {
+		if named := c.current(ref).Named; named.Kind == kind {
+			n[wire.ScopeOf(named)]++
+		}
+	}
+	return n
+}
+
+func (c *Catalog) namedFill(kind, scope string) fill {
+	return fillOf(c.namedByScope(kind), scope, int64(namedKept[kind]))
+}
+
+// checkNamedShare is checkShare for a definition that is new in its scope. former may be nil.
+func (c *transaction) checkNamedShare(named, former *orrerypb.Named) *orrerypb.Answer {
+	scope := wire.ScopeOf(named)
+	if named.Kind == wire.KindScope || former != nil && wire.ScopeOf(former) == scope {
+		return nil
+	}
+	return c.checkShare(scope, c.s.catalog.namedFill(named.Kind, scope), 1, named.Kind+"s", "delete one first")
+}
+
+// hasRoomForPause reports whether a scope can have another pause.
+func (c *transaction) hasRoomForPause(scope string) bool {
+	f := c.s.catalog.namedFill(wire.KindPause, scope)
+	return f.all < f.limit && !c.s.exceedsShare(scope, f, 1)
+}
+
+// watchesByScope counts the watched triggers. The index of jobs must be current.
+func (s *State) watchesByScope(t *tx) map[string]int64 {
+	n := map[string]int64{}
+	t.scan(watchSpace, "", func(key, _ string) bool {
+		n[s.jobIndex.scopes[parseNumber(key[len(watchSpace):][:16])]]++
+		return true
+	})
+	return n
+}
+
+// backfillsByScope returns the backfills that are in progress and those that have ended, oldest first, by the team
+// of their first job. The index of jobs must be current.
+func (s *State) backfillsByScope(t *tx) (open, ended map[string][]uint64) {
+	open, ended = map[string][]uint64{}, map[string][]uint64{}
+	for _, id := range allIDs(t, backfillSpace) {
+		b := loadBackfill(t, id)
+		if team := s.teamOf(s.jobIndex.scopes[b.Jobs[0].Uid]); b.Open > 0 {
+			open[team] = append(open[team], id)
+		} else {
+			ended[team] = append(ended[team], id)
+		}
+	}
+	return open, ended
+}
+
+func lengths(lists map[string][]uint64) map[string]int64 {
+	n := map[string]int64{}
+	for name, list := range lists {
+		n[name] = int64(len(list))
+	}
+	return n
+}
+
+// oldestOfMost returns the first id of the longest list; among equals, the lowest. It is 0 if there is none.
+func oldestOfMost(lists map[string][]uint64) (id uint64) {
+	most := 0
+	for _, ids := range lists {
+		if len(ids) > most || len(ids) == most && ids[0] < id {
+			most, id = len(ids), ids[0]
+		}
+	}
+	return id
+}

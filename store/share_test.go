@@ -1,0 +1,242 @@
+package store
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// twoTeams has the scopes quiet and busy, each with a job of its name.
+func twoTeams(t *testing.T) *script {
+	s := scripted(t, "put quiet scope=quiet", "put busy scope=busy")
+	s.define("quiet", orrery.Everyone)
+	s.define("busy", orrery.Everyone)
+	return s
+}
+
+// within changes the state directly: filling a table by commands would check the invariants thousands of times.
+func (s *script) within(change func(c *transaction)) {
+	s.state.kv.update(func(t *tx) {
+		c := newTransaction(s.state, t)
+		c.at, c.author = ns(s.now), &orrerypb.Author{Who: "test"}
+		change(c)
+		c.flush()
+	})
+}
+
+// owned counts the rows of a table by reading all of them.
+func (s *script) owned(of *table, owner string) (n int64) {
+	s.state.kv.view(func(t *tx) {
+		if a := newLedger(t, of).accounts[owner]; a != nil {
+			n = a.rows
+		}
+	})
+	return n
+}
+
+// addTokens stores tokens, or without a scope logins, that are valid for an hour.
+func (s *script) addTokens(scope string, n int) {
+	s.within(func(c *transaction) {
+		for range n {
+			c.meta.LastToken++
+			hash := sha256.Sum256(fmt.Append(nil, c.meta.LastToken))
+			putToken(c.t, &orrerypb.TokenRecord{Id: c.meta.LastToken, Name: fmt.Sprint("t", c.meta.LastToken), Scope: scope, Hash: hash[:], ExpiresNs: ns(s.now + time.Hour)})
+		}
+	})
+}
+
+func (s *script) createToken(name, scope string) string {
+	hash := sha256.Sum256(fmt.Append(nil, name, s.index))
+	token := &orrerypb.TokenRecord{Name: name, Scope: scope, Role: uint32(orrery.RoleRead), Hash: hash[:], ExpiresNs: ns(s.now + 24*time.Hour)}
+	return s.send(nil, writeToken(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}}))
+}
+
+func TestAFloodErasesOnlyItsOwnAuditRows(t *testing.T) {
+	for name, flood := range map[string]func(i int) *orrerypb.AuditRecord{
+		"a team": func(int) *orrerypb.AuditRecord { return &orrerypb.AuditRecord{Action: ActionDisableJob, Scope: "busy"} },
+		"logins": func(int) *orrerypb.AuditRecord { return &orrerypb.AuditRecord{Action: ActionLogIn} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := twoTeams(t)
+			s.as(s.writer("ci", "quiet"), "disable quiet")
+			s.send(&orrerypb.Author{Who: "ann"}, noteCommand(0, "m1"))
+			s.within(func(c *transaction) {
+				for i := range auditKept + 10 {
+					c.addAudit(flood(i))
+				}
+			})
+			if quiet, cluster, all := s.owned(auditTable, "quiet"), s.owned(auditTable, ""), s.state.kv.count(auditSpace); quiet != 1 || cluster != 1 || all != auditKept {
+				t.Errorf("of %d rows, the quiet team has %d and the cluster %d", all, quiet, cluster)
+			}
+		})
+	}
+}
+
+func TestLabelsCountAsOneAgainstTeams(t *testing.T) {
+	s := twoTeams(t)
+	s.within(func(c *transaction) {
+		for _, scope := range []string{"quiet", "quiet", "a", "b", "c"} {
+			c.addAudit(&orrerypb.AuditRecord{Action: ActionRunJob, Scope: scope})
+		}
+		if next := load[orrerypb.AuditRecord](c.t, s.state.nextToDrop(c.t, auditTable, auditSpace)); next.Scope != "a" {
+			t.Errorf("the next to drop is %v", next)
+		}
+	})
+}
+
+func TestAFloodDropsOnlyItsOwnNotifications(t *testing.T) {
+	s := twoTeams(t)
+	s.within(func(c *transaction) {
+		c.putNotice(&orrerypb.Notification{Scope: "quiet"})
+		for range notificationsKept + 10 {
+			c.putNotice(&orrerypb.Notification{Scope: "busy"})
+		}
+	})
+	if first := s.state.Notifications(0, 2); first[0].Scope != "quiet" || first[1].Id != 13 {
+		t.Errorf("the oldest are %v", first)
+	}
+}
+
+func TestRetentionTakesFromTheTeamThatHasMost(t *testing.T) {
+	s := twoTeams(t)
+	quiet, busy := s.writer("ci", "quiet"), s.admit(&orrerypb.TokenRecord{Name: "ci", Scope: "busy", Role: uint32(orrery.RoleWrite)})
+	ask := func(who *orrerypb.Author, line string) {
+		s.now += time.Second
+		command := s.command(parseLine(line))
+		command.RequestId = fmt.Sprint("r", s.index)
+		s.send(who, command)
+	}
+	ask(quiet, "run quiet")
+	s.run("cancel 1")
+	for i := range 5 {
+		ask(busy, "run busy")
+		ask(busy, "run quiet") // refused
+		s.run(fmt.Sprint("cancel ", i+2))
+	}
+	forget := func(f *orrerypb.Forget) { s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_Forget{Forget: f}}) }
+	forget(&orrerypb.Forget{HistoryMaxBytes: s.state.Meta().HistoryBytes * 2 / 3, RequestsKept: 3})
+	if q, b := s.owned(historyTable, "quiet"), s.owned(historyTable, "busy"); q != 1 || b == 0 || b > 3 {
+		t.Errorf("the quiet team has %d executions, the busy one %d", q, b)
+	}
+	if q, b := s.owned(requestTable, "quiet"), s.owned(requestTable, "busy"); q != 1 || b != 2 {
+		t.Errorf("the quiet team has %d answers, the busy one %d", q, b)
+	}
+	forget(&orrerypb.Forget{ClosedBeforeNs: ns(2 * time.Second), RequestsBeforeNs: ns(2 * time.Second)})
+	if n := s.owned(historyTable, "quiet") + s.owned(requestTable, "quiet"); n != 0 {
+		t.Errorf("%d rows outlive their age", n)
+	}
+}
+
+func TestATeamLeavesTokensForOthers(t *testing.T) {
+	s := twoTeams(t)
+	s.addTokens("busy", orrery.MaxTokens*9/10-1)
+	begins(t, s.createToken("last", "busy"), "done")
+	begins(t, s.createToken("more", "busy"), "conflict: scope busy has 9000 of the 10000 tokens")
+	begins(t, s.createToken("ci", "quiet"), "done")
+	s.addTokens(orrery.AllScopes, orrery.MaxTokens/10-1)
+	begins(t, s.createToken("more", orrery.AllScopes), "conflict: the cluster has 10000 tokens")
+	begins(t, s.as(s.admit(&orrerypb.TokenRecord{Name: "ann"}), "run quiet"), "done")
+	s.now += time.Hour
+	begins(t, s.createToken("more", "busy"), "done") // expired ones make room
+}
+
+func TestALoginIsNeverRefused(t *testing.T) {
+	s := twoTeams(t)
+	once := s.admit(&orrerypb.TokenRecord{Name: "bob"})
+	first, second := s.admit(&orrerypb.TokenRecord{Name: "ann"}), s.admit(&orrerypb.TokenRecord{Name: "ann"})
+	s.addTokens("", orrery.MaxLogins-3)
+	latest := s.admit(&orrerypb.TokenRecord{Name: "eve"})
+	begins(t, s.as(first, "run quiet"), "forbidden")
+	for _, who := range []*orrerypb.Author{once, second, latest} {
+		begins(t, s.as(who, "run quiet"), "done")
+	}
+	begins(t, s.createToken("ci", "quiet"), "done")
+}
+
+func TestATeamLeavesRoomInEveryTableThatRefuses(t *testing.T) {
+	named := func(of func(name, scope string) *orrerypb.Named) func(*transaction, string, string) *orrerypb.Answer {
+		return func(c *transaction, name, scope string) *orrerypb.Answer {
+			return c.writeNamed(&orrerypb.WriteNamed{Named: of(name, scope)})
+		}
+	}
+	for things, table := range map[string]struct {
+		limit int
+		add   func(c *transaction, name, scope string) *orrerypb.Answer
+	}{
+		"secrets": {secretsKept, func(c *transaction, name, scope string) *orrerypb.Answer {
+			return c.putSecret(&orrerypb.PutSecret{Name: name, Scope: scope})
+		}},
+		"calendars": {orrery.MaxCalendars, named(func(name, scope string) *orrerypb.Named {
+			return wire.FromCalendar(orrery.Calendar{Name: name, Scope: scope})
+		})},
+		"pauses": {orrery.MaxPauses, named(func(name, scope string) *orrerypb.Named {
+			return wire.FromPause(orrery.Pause{Name: name, Scope: scope, Jobs: []string{"none"}})
+		})},
+		"resources": {orrery.MaxResources, named(func(name, scope string) *orrerypb.Named {
+			return wire.FromResource(orrery.Resource{Name: name, Scope: scope})
+		})},
+		"triggers": {MaxWatches, func(c *transaction, name, scope string) *orrerypb.Answer {
+			return c.putJob(&orrerypb.PutJob{Job: &orrerypb.Job{
+				Name: name, Metadata: map[string]string{orrery.ScopeKey: scope}, Triggers: []*orrerypb.JobTrigger{{Kind: orrery.TriggerFile}},
+			}})
+		}},
+		"backfills": {backfillsKept, func(c *transaction, _, scope string) *orrerypb.Answer {
+			return c.startBackfill(&orrerypb.StartBackfill{Jobs: []*orrerypb.Backfill{{Job: scope, DueNs: []int64{1}}}}, "")
+		}},
+		"bookings": {100, func(c *transaction, name, scope string) *orrerypb.Answer {
+			return c.book(&orrerypb.Book{Base: c.jobNamed(scope).def.Base(), Request: &orrerypb.BookRequest{Name: scope, Key: name, AtNs: ns(time.Hour)}})
+		}},
+	} {
+		t.Run(things, func(t *testing.T) {
+			s := twoTeams(t)
+			s.state.maxBookings = 100
+			s.within(func(c *transaction) {
+				share := table.limit * 9 / 10
+				for i := range share {
+					if a := table.add(c, fmt.Sprint("n", i), "busy"); a.Code != "" {
+						t.Fatalf("number %d: %s", i+1, a.Text)
+					}
+				}
+				begins(t, table.add(c, "more", "busy").Text, fmt.Sprintf("scope busy has %d of the %d %s", share, table.limit, things))
+				if a := table.add(c, "first", "quiet"); a.Code != "" {
+					t.Errorf("the other team: %s", a.Text)
+				}
+			})
+			s.wantFills(t, nil, fmt.Sprintf("busy %s %d/%d", things, table.limit*9/10, table.limit))
+		})
+	}
+}
+
+func TestDoneBookingsGoFromTheTeamThatHasMost(t *testing.T) {
+	s := twoTeams(t)
+	s.run("put b2 scope=busy")
+	s.run("put b3 scope=busy")
+	for i, job := range []string{"quiet", "quiet", "busy", "b2", "b3"} {
+		s.run(fmt.Sprint("book ", job, " k", i))
+		s.run(fmt.Sprint("cancel ", i+1))
+	}
+	s.state.maxBookings = 5
+	begins(t, s.run("book busy later at=1h"), "done")
+	if got := s.run("bookings quiet done"); !strings.Contains(got, "k0") || !strings.Contains(got, "k1") {
+		t.Errorf("the job with most lost a key, although its team has least:\n%s", got)
+	}
+}
+
+func TestEndedBackfillsGoFromTheTeamThatHasMost(t *testing.T) {
+	s := twoTeams(t)
+	s.within(func(c *transaction) {
+		for i := range backfillsKept + 1 {
+			id := c.startBackfill(&orrerypb.StartBackfill{Jobs: []*orrerypb.Backfill{{Job: ifElse(i == 0, "quiet", "busy"), DueNs: []int64{1}}}}, "").Execution
+			c.cancel(&orrerypb.Cancel{Execution: id, Reason: string(orrery.ReasonUser)})
+		}
+		if loadBackfill(c.t, 1) == nil || loadBackfill(c.t, 2) != nil {
+			t.Errorf("kept are %v", allIDs(c.t, backfillSpace)[:2])
+		}
+	})
+}

@@ -1,0 +1,49 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// makeRoomForToken drops what a new token of a scope replaces, or refuses it. A login, which has no scope, is never refused.
+func (c *transaction) makeRoomForToken(scope string, replaced []*orrerypb.TokenRecord) *orrerypb.Answer {
+	switch {
+	case !c.raisedTo(versionShares):
+		if c.t.kv.count(tokenSpace)-len(replaced) >= orrery.MaxTokens {
+			return refuse(orrery.Conflict, "the cluster has %d tokens and logins, which is the most it keeps; revoke one first", orrery.MaxTokens)
+		}
+	case scope == "":
+		if c.t.ledger(tokenTable).size("")-int64(len(replaced)) >= orrery.MaxLogins {
+			c.endSpareLogin()
+		}
+	case c.checkTokenRoom(tokenFill(c.t, scope), scope) != nil:
+		expired := findTokens(c.t, func(record string) bool {
+			return peekBytes(record, tokenScope) != "" && int64(peekNumber(record, tokenExpires)) <= c.at
+		})
+		dropTokens(c.t, expired) // they were only kept to explain why they fail
+		if refused := c.checkTokenRoom(tokenFill(c.t, scope), scope); refused != nil {
+			return refused
+		}
+	}
+	dropTokens(c.t, replaced)
+	return nil
+}
+
+func (c *transaction) checkTokenRoom(f fill, scope string) *orrerypb.Answer {
+	if f.all >= f.limit {
+		return refuse(orrery.Conflict, "the cluster has %d tokens, which is the most it keeps; revoke one first", f.limit)
+	}
+	return c.checkShare(scope, f, 1, "tokens", "revoke one first")
+}
+
+// endSpareLogin ends the oldest login of the person who has most.
+func (c *transaction) endSpareLogin() {
+	byPerson := map[string][]uint64{}
+	c.t.scan(tokenSpace, "", func(key, record string) bool {
+		if person := peekBytes(record, tokenName); peekBytes(record, tokenScope) == "" {
+			byPerson[person] = append(byPerson[person], lastNumber(key))
+		}
+		return true
+	})
+	c.revoke(loadToken(c.t, oldestOfMost(byPerson)))
+}

@@ -1,0 +1,102 @@
+package store
+
+import (
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A trial answers whether writes would be refused, by the very checks that Apply makes, so a plan cannot disagree with
+// the write that follows it. It is a read: its transaction cannot write, and supposes named definitions in a copy of
+// the catalog. It leaves out what passes with time: the pause of writes, versions and due times.
+
+// maxObjections bounds the answer to a trial.
+const maxObjections = 100
+
+// trial returns the objections to the first of these that has any: a named definition, each job, the jobs together.
+func (q query) trial(req *orrerypb.TrialRequest, author *orrerypb.Author) (all []*orrerypb.Objection) {
+	defer func(stored *Catalog) { q.s.catalog = stored }(q.s.catalog)
+	c := newTransaction(q.s, q.t)
+	c.trial, c.meta = true, proto.CloneOf(c.meta)
+	c.meta.WritesPaused = false
+	try := func(kind, name string, command *orrerypb.Command, check func() *orrerypb.Answer) {
+		c.author = author
+		answer := c.authorize(command)
+		if req.ForWriter {
+			answer = c.authorizeWriter(command, homesOf(q.t, author))
+		}
+		if answer == nil {
+			answer = check()
+		}
+		if answer.GetCode() != "" && len(all) < maxObjections {
+			all = append(all, &orrerypb.Objection{Kind: kind, Name: name, Code: answer.Code, Text: answer.Text})
+		}
+	}
+	for _, named := range req.Named {
+		write := &orrerypb.WriteNamed{Named: named}
+		try(named.Kind, named.Name, &orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}, func() *orrerypb.Answer { return c.writeNamed(write) })
+	}
+	if all != nil {
+		return all
+	}
+	list := c.based(req.Jobs)
+	for _, put := range list.Puts {
+		name := put.Job.GetName()
+		try("", name, &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: put}}, func() *orrerypb.Answer { return c.checkPut(c.jobNamed(name), put) })
+	}
+	for _, d := range list.Deletes {
+		try("", d.Name, &orrerypb.Command{Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, unchanged)
+	}
+	if all == nil && !req.Partial {
+		try("", "", &orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}, func() *orrerypb.Answer { return c.checkList(list) })
+	}
+	for _, scope := range slices.Sorted(maps.Keys(req.JobsAdded)) {
+		if refused := c.checkQuota(scope, orrery.QuotaJobs, req.JobsAdded[scope]); refused != nil && q.sees(scope) && len(all) < maxObjections {
+			all = append(all, &orrerypb.Objection{Code: refused.Code, Text: refused.Text})
+		}
+	}
+	return all
+}
+
+// authorizeWriter repeats authorize as if the author were an admin in its homes or, without any, wherever it may read.
+func (c *transaction) authorizeWriter(command *orrerypb.Command, homes []string) *orrerypb.Answer {
+	if c.author.GetWay() == "" {
+		return nil
+	}
+	c.rights, c.author = maps.Clone(c.rights), proto.CloneOf(c.author)
+	for _, scope := range c.rights.Where(orrery.RoleRead) {
+		if homes == nil || slices.Contains(homes, scope) {
+			c.rights[scope] = orrery.RoleAdmin
+		}
+	}
+	c.author.Admin = true // such a writer may be one
+	return refusal(c.permit(command))
+}
+
+// based returns a list as the leader would compute it from the current jobs.
+func (c *transaction) based(list *orrerypb.WriteJobs) *orrerypb.WriteJobs {
+	base := func(name string) *orrerypb.JobBase {
+		if j := c.jobNamed(name); j != nil {
+			return &orrerypb.JobBase{Uid: j.Uid, Version: j.Version}
+		}
+		return nil
+	}
+	based := new(orrerypb.WriteJobs)
+	for _, put := range list.GetPuts() {
+		based.Puts = append(based.Puts, &orrerypb.PutJob{Job: put.Job, Secrets: put.Secrets, Base: base(put.Job.GetName())})
+	}
+	for _, d := range list.GetDeletes() {
+		based.Deletes = append(based.Deletes, &orrerypb.DeleteJob{Name: d.Name, Base: base(d.Name)})
+	}
+	return based
+}
+
+// suppose makes a definition current for the rest of a trial.
+func (c *transaction) suppose(record *orrerypb.NamedRecord) *orrerypb.Answer {
+	c.s.catalog = c.s.catalog.with(c.meta, record.Named.Kind, record.Named.Name, []namedVersion{parseVersion(record)})
+	return unchanged()
+}
