@@ -40,12 +40,14 @@ func TestWithoutAToken(t *testing.T) {
 	}))
 	defer agent.Close()
 	t.Setenv("ORRERY_TOKEN", "")
-	for token, want := range map[string]string{
-		"":      "orrery: " + agent.URL + " requires an API token: run orrery login, or set ORRERY_TOKEN or --token\n",
-		"wrong": "orrery: not let in: Bearer wrong\n",
+	for _, c := range []struct{ ci, token, want string }{
+		{want: agent.URL + " requires an API token: run orrery login, or set ORRERY_TOKEN or --token"},
+		{ci: "true", want: agent.URL + " requires an API token: set ORRERY_ID_TOKEN for a pipeline that a scope lists, or ORRERY_TOKEN"},
+		{token: "wrong", want: "not let in: Bearer wrong"},
 	} {
-		if _, stderr, code := run(t, "", "job", "list", "--addr", agent.URL, "--token", token); code != exitDenied || stderr != want {
-			t.Errorf("token %q: exit code %d, %q, want %q", token, code, stderr, want)
+		t.Setenv("CI", c.ci)
+		if _, stderr, code := run(t, "", "job", "list", "--addr", agent.URL, "--token", c.token); code != exitDenied || stderr != "orrery: "+c.want+"\n" {
+			t.Errorf("%+v: exit code %d, %q", c, code, stderr)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func loginAgent(t *testing.T, provider api.Provider) string {
 }
 
 func newHome(t *testing.T) {
-	for name, value := range map[string]string{"HOME": t.TempDir(), "XDG_CONFIG_HOME": "", "ORRERY_TOKEN": "", "SSH_CONNECTION": "", "BROWSER": "true"} {
+	for name, value := range map[string]string{"HOME": t.TempDir(), "XDG_CONFIG_HOME": "", "ORRERY_TOKEN": "", "SSH_CONNECTION": "", "CI": "", "BROWSER": "true"} {
 		t.Setenv(name, value)
 	}
 }

@@ -158,7 +158,7 @@ func commandLine(t *testing.T, m *member, visit func(*testing.T, string) *browse
 	home := t.TempDir()
 	orrery := func(args ...string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), p.Agent, args...)
-		cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+home, "ORRERY_ADDR="+m.url, "ORRERY_TOKEN=", "BROWSER=true", "SSH_CONNECTION=")
+		cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+home, "ORRERY_ADDR="+m.url, "ORRERY_TOKEN=", "BROWSER=true", "SSH_CONNECTION=", "CI=")
 		return cmd
 	}
 	says := func(want string, args ...string) {
