@@ -423,6 +423,7 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 	if former := lastAttempt(slot); former != nil {
 		slot.Member, slot.Fence = former.Member, former.Fence
 	}
+	since := c.lacksMemberSince(x)
 	if !hasStarted(x) {
 		if x.StartedNs = 0; !x.Watch.GetSlow() { // a report stands until the execution ends
 			x.Watch = nil
@@ -438,7 +439,7 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 		c.save(x)
 		c.abandon(x)
 	case !hasStarted(x) && orrery.CauseKind(x.Cause) != orrery.CauseBoot && len(x.Members) == 0:
-		c.requeue(x)
+		c.requeue(x, since)
 	default:
 		c.save(x)
 	}
@@ -449,9 +450,23 @@ func hasStarted(x *execution) bool {
 	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
 }
 
-// requeue makes an execution wait for members as before its first assignment. If it was due too
-// long ago, its due time counts as missed.
-func (c *transaction) requeue(x *execution) {
+// lacksMemberSince returns from when an execution whose first attempts are withdrawn has been without a member. Its
+// wait for anything else does not count: for its turn, for other jobs, for a resource or for the end of a pause.
+func (c *transaction) lacksMemberSince(x *execution) int64 {
+	switch {
+	case !c.raisedTo(versionGate) && x.usesResources():
+		return c.at
+	case !c.raisedTo(versionGate):
+		return max(x.DueNs, x.ReleasedNs)
+	case orrery.CauseKind(x.Cause) == orrery.CauseScheduled && x.StartedNs == x.CreatedNs:
+		return x.DueNs
+	}
+	return x.StartedNs
+}
+
+// requeue makes an execution wait for members as before its first assignment. If it has been without
+// one for too long, its due time counts as missed.
+func (c *transaction) requeue(x *execution, since int64) {
 	j := c.job(x.Uid)
 	if x.Slots = nil; c.raisedTo(versionGate) {
 		c.update(j, x)
@@ -465,7 +480,7 @@ func (c *transaction) requeue(x *execution) {
 		return
 	}
 	c.save(x)
-	if late := c.at - max(x.DueNs, x.ReleasedNs); hasDueTime(x) && x.def.Job.StartDeadline == 0 && !x.usesResources() && late >= int64(c.s.Config().MisfireAfter) {
+	if hasDueTime(x) && x.def.Job.StartDeadline == 0 && c.at-since >= int64(c.s.Config().MisfireAfter) {
 		c.miss(j, x, 0)
 		return
 	}

@@ -175,6 +175,9 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		x := c.execution(id)
 		move(&x.CreatedNs)
 		move(&x.ReleasedNs)
+		if c.raisedTo(versionGate) {
+			move(&x.StartedNs) // see lacksMemberSince
+		}
 		if c.raisedTo(versionGate) && len(x.Slots) == 0 && x.DueNs > x.CreatedNs {
 			x.Revision++ // see startWithin
 		}

@@ -124,7 +124,9 @@ func (j *judge) advance(to time.Duration) {
 		next := min(turn, j.attempts.next(), to)
 		j.demand(next)
 		j.now = max(j.now, next)
-		j.ref.Now = j.now - j.clock.behind()
+		if j.ref.Now = j.now - j.clock.behind(); !j.steady {
+			j.ref.NoteStarved()
+		}
 		switch next {
 		case j.attempts.next():
 			j.observe(j.attempts.pop())

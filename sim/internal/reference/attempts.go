@@ -249,10 +249,14 @@ func (s *Scheduler) Withdraw(p *Part) {
 	case r.Job.deleted:
 		s.endPart(p, Cancelled, "deleted")
 	case r.pinned == nil && !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.N > 0 || o.State != Idle }):
+		since := r.started // what it has waited for until then was not a member
+		if r.Cause == Scheduled && r.started == r.Created {
+			since = r.Due
+		}
 		r.Parts, r.Phase, r.ready = nil, Ready, s.Now
 		if s.followEdit(r); (r.hasDueTime() || r.Cause == Booked) && s.Now > s.expiry(r) {
 			s.expire(r)
-		} else if !s.hold(r) && r.followsMisfire() && s.Now-r.Due >= s.misfireAfter() {
+		} else if !s.hold(r) && r.followsMisfire() && s.Now-since >= s.misfireAfter() {
 			s.miss(r)
 		}
 	}

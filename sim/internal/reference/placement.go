@@ -307,6 +307,19 @@ func (s *Scheduler) mayWaitForFaulty(c claim, used amounts) bool {
 // overtakenFor is how long a run that lacks several things keeps none of them from others.
 const overtakenFor = time.Minute
 
+// NoteStarved notes the runs that have been overtaken for too long. The agenda does so too, but it is not read while
+// the cluster has faults, and what is kept for a run then stays kept afterwards.
+func (s *Scheduler) NoteStarved() {
+	for _, r := range s.open {
+		if r.Phase != Ready || r.Def.Uses == nil || r.starved || s.Now < r.began+overtakenFor || s.lacks(r, nil) != nil {
+			continue
+		}
+		used, members := s.inUse(), where(s.Members, func(m *Member) bool { return s.matches(r, m) })
+		lacks, hasRoom := s.lacks(r, used), slices.ContainsFunc(members, func(m *Member) bool { return s.fits(r, m, used) })
+		r.starved = members != nil && (len(lacks) > 1 || len(lacks) > 0 && !hasRoom)
+	}
+}
+
 // keep marks what a run lacks as used up, unless it can never run. Once it has been overtaken for too long, that is
 // everything that it needs.
 func (s *Scheduler) keep(c claim, lacksMembers bool, lacks []string, used amounts) {
