@@ -149,7 +149,10 @@ func TestATeamLeavesTokensForOthers(t *testing.T) {
 func TestALoginIsNeverRefused(t *testing.T) {
 	s := twoTeams(t)
 	once := s.admit(&orrerypb.TokenRecord{Name: "bob"})
-	first, second := s.admit(&orrerypb.TokenRecord{Name: "ann"}), s.admit(&orrerypb.TokenRecord{Name: "ann"})
+	ann := func(name string) *orrerypb.Author {
+		return s.admitBy(&orrerypb.Author{Who: name, Person: "issuer#ann"}, &orrerypb.TokenRecord{Name: name})
+	}
+	first, second := ann("ann"), ann("ann, renamed")
 	s.addTokens("", orrery.MaxLogins-3)
 	latest := s.admit(&orrerypb.TokenRecord{Name: "eve"})
 	begins(t, s.as(first, "run quiet"), "forbidden")

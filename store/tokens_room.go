@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -36,11 +38,12 @@ func (c *transaction) checkTokenRoom(f fill, scope string) *orrerypb.Answer {
 	return c.checkShare(scope, f, 1, "tokens", "revoke one first")
 }
 
-// endSpareLogin ends the oldest login of the person who has most.
+// endSpareLogin ends the oldest login of the person who has most, under whichever names.
 func (c *transaction) endSpareLogin() {
 	byPerson := map[string][]uint64{}
 	c.t.scan(tokenSpace, "", func(key, record string) bool {
-		if person := peekBytes(record, tokenName); peekBytes(record, tokenScope) == "" {
+		if peekBytes(record, tokenScope) == "" {
+			person := cmp.Or(peekBytes(peekBytes(record, tokenAuthor), authorPerson), peekBytes(record, tokenName))
 			byPerson[person] = append(byPerson[person], lastNumber(key))
 		}
 		return true
