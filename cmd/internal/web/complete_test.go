@@ -45,7 +45,7 @@ var suggested = map[string]struct{ text, want string }{
 	"a secret in any value":              {"name: a\ncommand: ls\nexecutor_config:\n  env:\n    KEY: 'secret://sm‸'", "secret://smtp"},
 	"values of tags":                     {"name: a\ntags: {role: ‸}", "db"},
 	"zones":                              {"name: a\ntimezone: berl‸", "Europe/Berlin"},
-	"the kind of the caret's document":   {"name: a\n---\nresource: r\n‸\n---\nname: b", "description capacity"},
+	"the kind of the caret's document":   {"name: a\n---\nresource: r\n‸\n---\nname: b", "scope description capacity"},
 	"jobs of a pause":                    {"pause: p\njobs: [shop-r‸]", "shop-resend"},
 	"a list of definitions":              {"jobs:\n- name: a\n- calendar: c\n  da‸", "dates"},
 	"nothing in a script":                {"name: a\ncommand: |\n  echo\n\n  time‸", ""},

@@ -243,6 +243,10 @@ const brokenWords = `(() => {
 	return [...found];
 })()`
 
+// beyondTheEdge is empty if the page fits the window. Otherwise it has the page's root, and what else sticks out.
+const beyondTheEdge = `document.documentElement.scrollWidth <= innerWidth ? [] : ["HTML", ...[...document.querySelectorAll("body *")]
+	.filter((e) => e.getBoundingClientRect().right > innerWidth).slice(0, 20).map((e) => e.tagName + "." + e.className)]`
+
 // wantWholeWords checks that the page fits a width without breaking a word.
 func wantWholeWords(b *browsertest.Tab, width int64) {
 	b.T.Helper()
@@ -250,7 +254,9 @@ func wantWholeWords(b *browsertest.Tab, width int64) {
 	if broken := browsertest.JS[[]string](b, brokenWords); len(broken) > 0 {
 		b.T.Errorf("words are broken at %d px: %q", width, broken)
 	}
-	b.Check(fmt.Sprint("the page fits ", width), `document.documentElement.scrollWidth <= innerWidth`)
+	if wide := browsertest.JS[[]string](b, beyondTheEdge); len(wide) > 0 {
+		b.T.Errorf("the page does not fit %d px: %q", width, wide)
+	}
 }
 
 // TestNoWordIsBroken_long: no page squeezes a header or a cell until its words break.
