@@ -165,7 +165,7 @@ SIXTH = f67f7f8
 .PHONY: upgrade-test
 upgrade-test: $(FORMER:%=out/orrery-%) out/orrery-$(SIXTH) ## run the tests named *_upgrade from each release, or from FORMER=COMMIT: a rolling upgrade, and the replay of its logs
 	$(foreach former,$(FORMER),LIVE_FORMER=$(CURDIR)/out/orrery-$(former) LIVE_SIXTH=$(CURDIR)/out/orrery-$(SIXTH) \
-		go test -count=1 -p 1 -run '_upgrade$$' $(if $(filter $(SIXTH),$(former)),-skip Version6Dropped) $(call packages_with,^func Test.*_upgrade\b) &&) true
+		go test -count=1 -p 1 -run '_upgrade$$' $(if $(filter $(SIXTH),$(former)),-skip Version6Dropped,-skip OfVersion6) $(call packages_with,^func Test.*_upgrade\b) &&) true
 
 out/orrery-%:
 	rm -rf out/former-$* && mkdir -p out/former-$* && git archive $* | tar -x -C out/former-$*

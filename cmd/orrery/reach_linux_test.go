@@ -9,9 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// This follows "Jobs without a scope" in docs/teams.md.
-func TestJobsWithoutAScopeKeepOffItsUsers_long(t *testing.T) {
-	longtest.Only(t)
+// withTwoUsers returns a member that is not started yet and runs jobs as daemon or nobody, and an admin's session with it.
+func withTwoUsers(t *testing.T) (m *live.Member, agent string, admin session) {
 	longtest.NeedRoot(t)
 	t.Parallel()
 	programs, err := live.Build{}.Make(t.Context())
@@ -24,11 +23,23 @@ func TestJobsWithoutAScopeKeepOffItsUsers_long(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cluster.Close() })
-	if err := cluster.Start(); err != nil {
-		t.Fatal(err)
+	m = cluster.Members()[0]
+	return m, programs.Agent, session{t, strings.Replace(m.URL(), "://", "://x:admin@", 1), t.TempDir()}
+}
+
+func (s session) start(m *live.Member) {
+	s.Helper()
+	if err := m.Start(); err != nil {
+		s.Fatal(err)
 	}
-	admin := session{t, strings.Replace(cluster.Members()[0].URL(), "://", "://x:admin@", 1), t.TempDir()}
-	admin.until("health")
+	s.until("health")
+}
+
+// This follows "Jobs without a scope" in docs/teams.md.
+func TestJobsWithoutAScopeKeepOffItsUsers_long(t *testing.T) {
+	longtest.Only(t)
+	m, _, admin := withTwoUsers(t)
+	admin.start(m)
 	admin.apply("{scope: shop, run_as: [daemon]}")
 	admin.apply("{name: own, scope: shop, schedule: '@manually', command: 'id -un'}")
 	admin.apply("{name: typo, scope: shpo, schedule: '@manually', command: 'id -un'}", "did you mean shop")
@@ -40,6 +51,27 @@ func TestJobsWithoutAScopeKeepOffItsUsers_long(t *testing.T) {
 
 	admin.apply("{scope: ops, run_as: [root]}", "no member runs jobs as root")
 	admin.untilStatus("scope ops has root in run_as")
+}
+
+// In a cluster of release 1.0.0, a job without a scope still runs as a team's user, and the status says so.
+func TestAJobOfVersion6WithoutAScopeKeepsItsUser_upgrade(t *testing.T) {
+	former := longtest.Former(t)
+	m, present, admin := withTwoUsers(t)
+	m.Upgrade(former)
+	admin.start(m)
+	admin.apply("{scope: shop, run_as: [daemon]}")
+	admin.apply("{name: old, schedule: '@manually', command: 'id -un'}")
+	admin.do("job run old --wait", "daemon")
+
+	m.Kill()
+	m.Upgrade(present)
+	admin.start(m)
+	admin.poll(func() error { // quotas are refused until the state has this release's version
+		_, err := admin.try("{scope: shop, run_as: [daemon], quotas: {jobs: 10}}", "job apply -f -", exitOK)
+		return err
+	})
+	admin.do("job run old --wait", "daemon")
+	admin.until("status", "job old has no defined scope, so on m1 it runs as daemon")
 }
 
 func TestATeamReachesOnlyItsScope_long(t *testing.T) {

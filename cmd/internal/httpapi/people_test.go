@@ -88,7 +88,7 @@ func TestStatusNamesWhatGivesStrangersARole(t *testing.T) {
 	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["shop"], "admin": ["boss@example.com"]}`, byAdmin).want(200, "")
 	w.raise(store.Version)
 	w.b.api.Gate.SetProvider(sso.New(sso.Config{Issuer: "https://gitlab.com"}, networktest.NewMemory()), external, 0)
-	w.b.ask("GET", "/v1/status", "", byAdmin).want(200, "write user:boss@example.com or group:boss@example.com").want(200, "member b: anyone can get an account at gitlab.com")
+	w.b.ask("GET", "/v1/status", "", byAdmin).want(200, "any group of that name: write user:boss@example.com or group:boss@example.com").want(200, "member b: anyone can get an account at gitlab.com")
 	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["shop"], "admin": ["user:boss@example.com", "new@example.com"]}`, byAdmin).want(200, "")
 	if s := as[api.Status](w.a.ask("GET", "/v1/status", "", byAdmin)); strings.Contains(fmt.Sprint(s.Warnings), "@example.com") {
 		t.Errorf("warnings: %q", s.Warnings)
