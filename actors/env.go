@@ -2,7 +2,7 @@
 // message at a time, in files named after it. Its only access to the world is its Env and the
 // ports it was given.
 //
-// On the leader, the Scheduler, Dispatcher, Chain, Janitor and Notifier derive commands from
+// On the leader, the Scheduler, Dispatcher, Chain, Janitor, Notifier and Archiver derive commands from
 // the state; the Proposer submits them to the log; the Store applies committed entries and
 // reports events. On every member, the Gateway serves clients, the Executor runs processes, and
 // the Roster follows gossip.
@@ -47,6 +47,7 @@ const (
 	WatcherName    = "watcher"
 	NotifierName   = "notifier"
 	ComparerName   = "comparer"
+	ArchiverName   = "archiver"
 )
 
 // Env is an actor's interface to the world. All effects go through it, and only during Receive.

@@ -470,6 +470,8 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.ListNamed.GetConsistent())
 	case *orrerypb.Request_ListAudit:
 		return readKind(b.ListAudit.GetConsistent())
+	case *orrerypb.Request_ListArchiveRows:
+		return readKind(b.ListArchiveRows.GetConsistent())
 	case *orrerypb.Request_ListTokens:
 		return readKind(b.ListTokens.GetConsistent())
 	case *orrerypb.Request_Trial:

@@ -321,6 +321,7 @@ func versionWanted(r *orrerypb.Request) bool {
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
 	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_CancelBooking,
+		*orrerypb.Request_SetArchive, *orrerypb.Request_FlushArchive,
 		*orrerypb.Request_Detach, *orrerypb.Request_Repair, *orrerypb.Request_Release, *orrerypb.Request_Acknowledge, *orrerypb.Request_Note, *orrerypb.Request_WriteToken:
 		return true
 	}
@@ -358,6 +359,12 @@ func (g *Gateway) versionRead(m VersionRead) {
 		err = cmp.Or(g.checkRaised(command, m.Version), orrery.CheckResults(b.Repair.GetResults()))
 	case *orrerypb.Request_Detach:
 		command.Body = &orrerypb.Command_Detach{Detach: b.Detach}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_SetArchive:
+		command.Body = &orrerypb.Command_SetArchive{SetArchive: b.SetArchive}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_FlushArchive:
+		command.Body = &orrerypb.Command_FlushArchive{FlushArchive: b.FlushArchive}
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Release:
 		command.Body = &orrerypb.Command_Release{Release: b.Release}

@@ -472,5 +472,5 @@ func Kinds() []any {
 
 		// Handlers of proposals.
 		assignsProposed{}, holdsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{}, markProposed{},
-	}, watcherKinds()...)
+	}, append(watcherKinds(), archiverKinds()...)...)
 }

@@ -19,6 +19,8 @@ type Ports struct {
 	State  *store.State // servers only
 	Notify Notify       // servers only
 
+	Archive Archive // servers only; nil: while this server leads, rows wait in the outbox
+
 	Replica  Replica // servers only; nil: the server does not compare its state
 	Diverged uint64  // as last passed to Replica.SetDiverged, by any incarnation
 
@@ -55,15 +57,21 @@ func (p Ports) Actors() []Named {
 	if p.Replica != nil {
 		everywhere = slices.Insert(everywhere, 0, Named{ComparerName, func(env Env) Actor { return NewComparer(env, p.Log, p.Replica, p.Diverged) }})
 	}
-	return append([]Named{
+	servers := []Named{
 		{ProposerName, func(env Env) Actor { return NewProposer(env, p.Log) }},
 		{DispatcherName, func(env Env) Actor { return NewDispatcher(env, p.Log) }},
 		{SchedulerName, func(env Env) Actor { return NewScheduler(env) }},
 		{ChainName, func(env Env) Actor { return NewChain(env) }},
 		{JanitorName, func(env Env) Actor { return NewJanitor(env) }},
 		{NotifierName, func(env Env) Actor { return NewNotifier(env, p.Notify) }},
-		{StoreName, func(env Env) Actor { return &Store{env: env, log: p.Log, state: p.State, diverged: p.Diverged != 0} }},
-	}, everywhere...)
+	}
+	if p.Archive != nil {
+		servers = append(servers, Named{ArchiverName, func(env Env) Actor { return NewArchiver(env, p.Archive) }})
+	}
+	servers = append(servers, Named{StoreName, func(env Env) Actor {
+		return &Store{env: env, log: p.Log, state: p.State, diverged: p.Diverged != 0, hasArchiver: p.Archive != nil}
+	}})
+	return append(servers, everywhere...)
 }
 
 // Props wraps an actor for protoactor. The host chooses the supervision and must fail fast: a

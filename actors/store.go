@@ -53,6 +53,9 @@ type Store struct {
 	active []string // actors that were notified of the leadership
 	clock  Clock
 
+	hasArchiver bool
+	archiveWork store.ArchiveWork // as the Archiver was last notified of
+
 	diverged      bool
 	leader        string              // according to the log
 	declined      uint64              // the term in which the log leads, but the actors do not; 0: none
@@ -143,6 +146,7 @@ func (s *Store) apply(m store.Committed) {
 		}
 	}
 	s.env.Emit(StateHash{Index: m.Index, Hash: s.state.Hash()})
+	s.publishArchiveWork()
 	if t := entry.GetTicket(); s.isOwn(t) {
 		s.env.Send(Address{Actor: ProposerName}, Applied{
 			Index: m.Index, Seq: t.GetSeq(), Answers: answers, Jobs: s.jobViews(entry.GetCommands(), answers),
@@ -241,7 +245,7 @@ func (s *Store) lead(term uint64) {
 	boot := s.env.Boot()
 	s.term, s.clock = term, Clock{Wall: s.clock.At(boot), Boot: boot}
 	if s.clock.Known() {
-		s.activate(leaderActors)
+		s.activate(s.leaderActors())
 	} else {
 		s.env.Emit(ProbeTimeUnknown)
 		s.activate(leaderActors[:numUntimed])
@@ -270,7 +274,27 @@ func (s *Store) activate(names []string) {
 		s.env.Send(Address{Actor: name}, gained)
 	}
 	s.publishCatalog(nil, names)
-	s.active = leaderActors[:len(s.active)+len(names)]
+	s.active, s.archiveWork = s.leaderActors()[:len(s.active)+len(names)], store.ArchiveWork{}
+	s.publishArchiveWork()
+}
+
+// leaderActors returns those of the leader's actors that this server has.
+func (s *Store) leaderActors() []string {
+	if s.hasArchiver {
+		return slices.Concat(leaderActors, []string{ArchiverName})
+	}
+	return leaderActors
+}
+
+// publishArchiveWork notifies an active Archiver if its work has changed.
+func (s *Store) publishArchiveWork() {
+	if !s.hasArchiver || len(s.active) <= numUntimed {
+		return
+	}
+	if work := s.state.ArchiveWork(); work != s.archiveWork {
+		s.archiveWork = work
+		s.env.Send(Address{Actor: ArchiverName}, ArchiveWorkChanged{work})
+	}
 }
 
 // publishCatalog sends the catalog to the named actors that use it, unless it equals known.
@@ -290,7 +314,7 @@ func (s *Store) publishClock() {
 		}
 	}
 	if len(s.active) == numUntimed && s.clock.Known() {
-		s.activate(leaderActors[numUntimed:])
+		s.activate(s.leaderActors()[numUntimed:])
 	}
 }
 
@@ -407,6 +431,7 @@ func (s *Store) restore(m store.Restore) {
 		}
 		s.env.Emit(StateHash{Index: s.state.Index(), Hash: s.state.Hash(), Restored: true})
 		s.noteHash()
+		s.publishArchiveWork()
 		if s.state.Meta().GetClockSet() != set {
 			s.clockReset()
 		}
@@ -447,6 +472,8 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 		return m.ReplyTo, StartsRead{Ref: m.Ref, News: update, Jobs: jobs, Noted: noted, Paused: s.state.Paused()}
 	case ReadRetention:
 		return m.ReplyTo, RetentionRead{Ref: m.Ref, Forget: s.state.Retention(m.Now)}
+	case ReadSealed:
+		return m.ReplyTo, SealedRead{Ref: m.Ref, Work: s.state.ArchiveWork(), Rows: s.state.SealedRows()}
 	case ReadSecrets:
 		return m.ReplyTo, SecretsRead{Ref: m.Ref, Sealed: s.state.SecretsIn(m.Scope, m.Names, m.Admin)}
 	case ReadJob:

@@ -114,6 +114,16 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.force(body.Release)
 	case *orrerypb.Command_Acknowledge:
 		answer = c.acknowledge(body.Acknowledge)
+	case *orrerypb.Command_SetArchive:
+		answer = c.setArchive(body.SetArchive.Location)
+	case *orrerypb.Command_FlushArchive:
+		answer = c.flushArchive()
+	case *orrerypb.Command_CopyHistory:
+		answer = c.copyHistory()
+	case *orrerypb.Command_Seal:
+		answer = c.seal()
+	case *orrerypb.Command_Archived:
+		answer = c.archived(body.Archived)
 	case *orrerypb.Command_CheckFinish:
 		answer = c.checkFinish(body.CheckFinish)
 	default:

@@ -213,6 +213,7 @@ func (c *transaction) attachLate(x *execution, i int, a *orrerypb.AttemptRecord,
 		c.saveJob(c.job(x.Uid))
 	}
 	c.save(x)
+	c.archive(x)
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded, Late: true})
 }
 

@@ -57,6 +57,9 @@ const (
 	ActionMoveOut          = "move_out" // in the scope that a job, secret or named definition has left
 	ActionCancelBooking    = "cancel_booking"
 	ActionResumePause      = "resume_pause"
+	ActionSetArchive       = "set_archive"
+	ActionFlushArchive     = "flush_archive"
+	ActionDeleteArchive    = "delete_archive"
 
 	// The actions of notes, which are recorded before the action is taken.
 	ActionLeave              = "leave"
@@ -122,6 +125,7 @@ func (c *transaction) addAudit(row *orrerypb.AuditRecord) {
 	}
 	c.meta.LastAudit++
 	row.Id, row.AtNs, row.Author, row.Index = c.meta.LastAudit, c.at, c.author, c.s.index
+	c.archiveAudit(row)
 	c.t.put(auditKey(row.AtNs, row.Id), encode(row))
 	c.s.trimAudit(c.t)
 }
@@ -193,6 +197,10 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 		return &orrerypb.AuditRecord{Action: PauseAction(body.SetPaused.Paused, body.SetPaused.Writes || body.SetPaused.ForWrites)}
 	case *orrerypb.Command_SetClusterConfig:
 		return &orrerypb.AuditRecord{Action: ActionSetConfig}
+	case *orrerypb.Command_SetArchive:
+		return &orrerypb.AuditRecord{Action: ifElse(body.SetArchive.Location == nil, ActionDeleteArchive, ActionSetArchive), About: c.meta.Archive.LastUrl}
+	case *orrerypb.Command_FlushArchive:
+		return &orrerypb.AuditRecord{Action: ActionFlushArchive, About: c.meta.Archive.LastUrl}
 	case *orrerypb.Command_PutSecret:
 		return &orrerypb.AuditRecord{Action: ActionSetSecret, About: body.PutSecret.Name}
 	case *orrerypb.Command_RemoveSecret:

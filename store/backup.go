@@ -29,7 +29,7 @@ type Raised struct {
 	Pauses Pauses
 
 	// Work is what has already run in the replaced state, which does not run again, and its named
-	// pauses, scopes and tokens, which are kept.
+	// pauses, scopes, tokens and archive, which are kept.
 	Work Work
 
 	// SkipMissed also drops work that may have run elsewhere: all due times up to Floor, and the
@@ -122,10 +122,13 @@ func (s *State) Adapt(as Raised) Restoration {
 	m.Paused = m.Paused || as.Pauses.Schedule
 	m.WritesPaused = m.WritesPaused || as.Pauses.Writes
 	s.meta, s.index, s.term = m, as.Index, as.Term
+	own := m.Archive
+	m.Archive = nil // what the restore cancels may have ended otherwise, and be archived so
 	s.keepAudit(as.Audit)
 	tokens := s.keepAccess(as)
 	s.kv.update(s.trimAudit) // by the scopes that were kept
 	missed := s.settleMissed(as)
+	s.keepArchive(own, as.Work.archive)
 	return Restoration{Pauses: pausesOf(s.meta), Missed: missed, Tokens: tokens}
 }
 

@@ -36,6 +36,7 @@ type Work struct {
 	catalog    *Catalog              // for its pauses and scopes
 	tokens     []*orrerypb.TokenRecord
 	lastToken  uint64
+	archive    keptArchive
 }
 
 // progress identifies an execution across states, and how far it has come.
@@ -74,7 +75,7 @@ func (s *State) work() Work {
 			j := loadJob(t, uid)
 			w.early[j.Name] = j.Early
 		}
-		w.bookings = startedBookings(t)
+		w.bookings, w.archive = startedBookings(t), s.keptArchive(t)
 		w.tokens, w.lastToken = findTokens(t, func(string) bool { return true }), s.meta.LastToken
 		t.scan(bootSpace, "", func(key, value string) bool {
 			w.starts[key] = value

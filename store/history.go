@@ -82,6 +82,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 		c.keepSkip(j, x)
 	default:
 		c.save(x)
+		c.archive(x)
 	}
 	end := c.endOf(j, x)
 	c.countEnd(j, x)
@@ -168,7 +169,7 @@ func (c *transaction) countDay(outcome orrery.Outcome) {
 
 // today returns the count for the day of the current command.
 func (c *transaction) today() *orrerypb.DayCount {
-	start := c.at - ((c.at%day)+day)%day
+	start := dayOf(c.at)
 	if c.day != nil && c.day.DayNs == start {
 		return c.day
 	}
@@ -235,11 +236,13 @@ func (c *transaction) keepSkip(j *job, x *execution) {
 		last.ClosedNs, last.ClosedIndex = x.ClosedNs, x.ClosedIndex
 		x.gone = true
 		c.save(last)
+		c.archive(last)
 		c.saveJob(j)
 		return
 	}
 	x.Skips = 1
 	c.save(x)
+	c.archive(x)
 	if created {
 		j.LastSkip = x.Id
 	}

@@ -41,6 +41,7 @@ func (s *State) CheckInvariants() error {
 		a.checkBackfills()
 		a.checkRequests()
 		a.checkMeta()
+		a.checkArchive()
 		a.checkLedgers()
 		a.checkIndices()
 	})
@@ -65,6 +66,7 @@ type checker struct {
 	auditRows       int
 	secrets         int
 	historyBytes    int64
+	archiveBytes    int64
 	index           map[string]string // existing index keys; versions of jobs too, by key alone
 
 	want      map[string]string // expected index keys
@@ -112,6 +114,9 @@ func (a *checker) read() {
 		case noteSpace:
 			readRecord(a, key, value, new(orrerypb.Notification), func(n *orrerypb.Notification) string { return noteKey(n.Id) })
 			a.notifications++
+		case archiveSpace:
+			readRecord(a, key, value, new(orrerypb.ArchiveRow), func(r *orrerypb.ArchiveRow) string { return archiveKey(r.Number) })
+			a.archiveBytes += int64(len(value))
 		case daySpace:
 			d := readRecord(a, key, value, new(orrerypb.DayCount), func(d *orrerypb.DayCount) string { return dayKey(d.DayNs) })
 			a.must(d.DayNs%day == 0 && d.Succeeded+d.Failed > 0, "day count %d is empty or does not start at midnight", d.DayNs)

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -87,6 +89,9 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 		return q.named(body.ListNamed, r)
 	case *orrerypb.Request_ListAudit:
 		return q.audit(body.ListAudit, r)
+	case *orrerypb.Request_ListArchiveRows:
+		q.archiveRows(body.ListArchiveRows, r)
+		return nil
 	case *orrerypb.Request_ListTokens:
 		q.tokens(body.ListTokens, r)
 		return nil
@@ -102,7 +107,7 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 		if at := body.Status.GetFillsAtNs(); at != 0 {
 			r.Quotas, r.Full = q.quotas(at), q.fullTables()
 		}
-		r.Scoped = q.s.catalog.Scoped()
+		r.Scoped, r.Archive = q.s.catalog.Scoped(), proto.CloneOf(q.s.meta.Archive)
 		r.Paused, r.WritesPaused, r.Config = q.s.Paused(), q.s.WritesPaused(), wire.FromConfig(q.s.Config())
 		r.Version, r.Revision, r.Notifications = q.s.meta.Version, q.s.meta.Revision, uint64(q.s.kv.count(noteSpace))
 		return nil

@@ -174,6 +174,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	R tree/<root>                      TreeRecord
 //	R request/<request id>             RequestRecord
 //	R note/<id>                        Notification
+//	R archive/<number>                 ArchiveRow: the archive's outbox
 //	R day/<start>                      DayCount
 //	R boot/<member>                    Boot: the last boot of its machine that was handled
 //	R secret/<name>                    SecretRecord
@@ -224,6 +225,7 @@ const (
 	treeSpace       = "tree/"
 	requestSpace    = "request/"
 	noteSpace       = "note/"
+	archiveSpace    = "archive/"
 	daySpace        = "day/"
 	bootSpace       = "boot/"
 	secretSpace     = "secret/"
@@ -309,6 +311,7 @@ func execKey(id uint64) string          { return execSpace + number(id) }
 func treeKey(root uint64) string        { return treeSpace + number(root) }
 func requestKey(id string) string       { return requestSpace + id }
 func noteKey(id uint64) string          { return noteSpace + number(id) }
+func archiveKey(n uint64) string        { return archiveSpace + number(n) }
 func dayKey(start int64) string         { return daySpace + instant(start) }
 func bootKey(member string) string      { return bootSpace + member }
 func secretKey(name string) string      { return secretSpace + name }

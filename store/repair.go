@@ -111,6 +111,7 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 	c.followRepair(old, x)
 	if old.RepairedBy = x.Id; !old.gone {
 		c.save(old)
+		c.archive(old)
 	}
 	tree := loadTree(c.t, x.Root)
 	if tree == nil || c.s.knobs["repair-forgets-tree"] && tree.Open == 0 {

@@ -369,7 +369,7 @@ var recordTypes = map[string]proto.Message{
 	execSpace: (*orrerypb.ExecutionRecord)(nil), outboxSpace: (*orrerypb.OutboxRow)(nil), treeSpace: (*orrerypb.TreeRecord)(nil),
 	requestSpace: (*orrerypb.RequestRecord)(nil), noteSpace: (*orrerypb.Notification)(nil), secretSpace: (*orrerypb.SecretRecord)(nil),
 	auditSpace: (*orrerypb.AuditRecord)(nil), namedSpace: (*orrerypb.NamedRecord)(nil), bookingSpace: (*orrerypb.Booking)(nil), backfillSpace: (*orrerypb.BackfillRecord)(nil),
-	droppedSpace: (*orrerypb.DroppedWrite)(nil),
+	droppedSpace: (*orrerypb.DroppedWrite)(nil), archiveSpace: (*orrerypb.ArchiveRow)(nil),
 }
 
 // Rewrite copies a snapshot. change receives each record with its message type, and may modify its

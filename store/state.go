@@ -35,6 +35,7 @@ type State struct {
 	catalog         *Catalog
 	holdCache       holdCache
 	maxBookings     int                   // MaxBookings, except in tests
+	archiveLimits   archiveLimits         // see [State.LimitArchive]
 	knobs           map[string]bool       // rules that are broken on purpose
 	applied         uint64                // commands since Open; only for the knob "diverge"
 	bug             func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob

@@ -94,6 +94,7 @@ const (
 
 // Features of version 7.
 const (
+	versionArchive       = 7 // the archive and its outbox
 	versionCompare       = 7 // servers compare their states
 	versionReplay        = 7 // jobs elsewhere from before version 6 are indexed; dropped writes are recorded
 	versionMissedNews    = 7 // missed runs are notified by default
@@ -225,6 +226,8 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 		return versionValues
 	case *orrerypb.Command_Ping:
 		return versionPings
+	case *orrerypb.Command_SetArchive, *orrerypb.Command_FlushArchive, *orrerypb.Command_CopyHistory, *orrerypb.Command_Seal, *orrerypb.Command_Archived:
+		return versionArchive
 	case *orrerypb.Command_MarkOrphan:
 		return versionOrphans
 	case *orrerypb.Command_Holds, *orrerypb.Command_Release:

@@ -2317,6 +2317,11 @@ type Command struct {
 	//	*Command_Holds
 	//	*Command_Release
 	//	*Command_Acknowledge
+	//	*Command_SetArchive
+	//	*Command_FlushArchive
+	//	*Command_CopyHistory
+	//	*Command_Seal
+	//	*Command_Archived
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2727,6 +2732,51 @@ func (x *Command) GetAcknowledge() *Acknowledge {
 	return nil
 }
 
+func (x *Command) GetSetArchive() *SetArchive {
+	if x != nil {
+		if x, ok := x.Body.(*Command_SetArchive); ok {
+			return x.SetArchive
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetFlushArchive() *FlushArchive {
+	if x != nil {
+		if x, ok := x.Body.(*Command_FlushArchive); ok {
+			return x.FlushArchive
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetCopyHistory() *CopyHistory {
+	if x != nil {
+		if x, ok := x.Body.(*Command_CopyHistory); ok {
+			return x.CopyHistory
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetSeal() *Seal {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Seal); ok {
+			return x.Seal
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetArchived() *Archived {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Archived); ok {
+			return x.Archived
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2879,6 +2929,26 @@ type Command_Acknowledge struct {
 	Acknowledge *Acknowledge `protobuf:"bytes,84,opt,name=acknowledge,proto3,oneof"`
 }
 
+type Command_SetArchive struct {
+	SetArchive *SetArchive `protobuf:"bytes,170,opt,name=set_archive,json=setArchive,proto3,oneof"`
+}
+
+type Command_FlushArchive struct {
+	FlushArchive *FlushArchive `protobuf:"bytes,171,opt,name=flush_archive,json=flushArchive,proto3,oneof"`
+}
+
+type Command_CopyHistory struct {
+	CopyHistory *CopyHistory `protobuf:"bytes,172,opt,name=copy_history,json=copyHistory,proto3,oneof"`
+}
+
+type Command_Seal struct {
+	Seal *Seal `protobuf:"bytes,173,opt,name=seal,proto3,oneof"`
+}
+
+type Command_Archived struct {
+	Archived *Archived `protobuf:"bytes,174,opt,name=archived,proto3,oneof"`
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -2952,6 +3022,16 @@ func (*Command_Holds) isCommand_Body() {}
 func (*Command_Release) isCommand_Body() {}
 
 func (*Command_Acknowledge) isCommand_Body() {}
+
+func (*Command_SetArchive) isCommand_Body() {}
+
+func (*Command_FlushArchive) isCommand_Body() {}
+
+func (*Command_CopyHistory) isCommand_Body() {}
+
+func (*Command_Seal) isCommand_Body() {}
+
+func (*Command_Archived) isCommand_Body() {}
 
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
@@ -6814,6 +6894,7 @@ type Answer struct {
 	LoginsLeft    uint32                 `protobuf:"varint,120,opt,name=logins_left,json=loginsLeft,proto3" json:"logins_left,omitempty"`     // WriteToken, version 7: those that revoke_by could not end, and that have a role in the author's scopes
 	Stale         bool                   `protobuf:"varint,80,opt,name=stale,proto3" json:"stale,omitempty"`                                  // Assign, version 7: an execution had followed an edit, and must be placed again
 	Scope         string                 `protobuf:"bytes,140,opt,name=scope,proto3" json:"scope,omitempty"`                                  // version 7: of what a client has changed, or tried to; not stored
+	Rows          uint64                 `protobuf:"varint,170,opt,name=rows,proto3" json:"rows,omitempty"`                                   // SetArchive: those that were dropped unwritten. FlushArchive: those that wait
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6960,6 +7041,13 @@ func (x *Answer) GetScope() string {
 	return ""
 }
 
+func (x *Answer) GetRows() uint64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
 type StateMeta struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Version           uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of Apply, raised by RaiseVersion
@@ -6992,6 +7080,7 @@ type StateMeta struct {
 	Held              uint64                 `protobuf:"varint,80,opt,name=held,proto3" json:"held,omitempty"`                                   // version 7: the sum of that of all jobs
 	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"`   // version 7: the release with version 6 created the cluster
 	SharesUsers       bool                   `protobuf:"varint,100,opt,name=shares_users,json=sharesUsers,proto3" json:"shares_users,omitempty"` // version 7: an earlier release created the cluster, so its scopes do not reserve their users
+	Archive           *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                             // version 7; absent: there never was one
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -7234,6 +7323,13 @@ func (x *StateMeta) GetSharesUsers() bool {
 		return x.SharesUsers
 	}
 	return false
+}
+
+func (x *StateMeta) GetArchive() *ArchiveState {
+	if x != nil {
+		return x.Archive
+	}
+	return nil
 }
 
 // JobRecord is one version of a job; it never changes.
@@ -8610,6 +8706,7 @@ type ExecutionRecord struct {
 	SealedResults  map[string][]byte      `protobuf:"bytes,92,rep,name=sealed_results,json=sealedResults,proto3" json:"sealed_results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 7: with marked; see Handed
 	Values         []*Value               `protobuf:"bytes,95,rep,name=values,proto3" json:"values,omitempty"`                                                                                                              // not stored: only in a list that asks for them
 	UnderQuota     bool                   `protobuf:"varint,110,opt,name=under_quota,json=underQuota,proto3" json:"under_quota,omitempty"`                                                                                  // version 7: its scope has a quota of runs, which it uses like a resource
+	ArchiveRow     uint64                 `protobuf:"varint,170,opt,name=archive_row,json=archiveRow,proto3" json:"archive_row,omitempty"`                                                                                  // version 7: the number of its latest ArchiveRow; 0: none
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -9090,6 +9187,13 @@ func (x *ExecutionRecord) GetUnderQuota() bool {
 		return x.UnderQuota
 	}
 	return false
+}
+
+func (x *ExecutionRecord) GetArchiveRow() uint64 {
+	if x != nil {
+		return x.ArchiveRow
+	}
+	return 0
 }
 
 // Watch is how long an execution may run before it is reported as slow.
@@ -10644,7 +10748,8 @@ type AuditRecord struct {
 	Execution     uint64                 `protobuf:"varint,7,opt,name=execution,proto3" json:"execution,omitempty"` // that was run or cancelled
 	About         string                 `protobuf:"bytes,8,opt,name=about,proto3" json:"about,omitempty"`          // the affected secret, calendar, pause, member or server
 	Index         uint64                 `protobuf:"varint,9,opt,name=index,proto3" json:"index,omitempty"`
-	Scope         string                 `protobuf:"bytes,10,opt,name=scope,proto3" json:"scope,omitempty"` // version 6: of what was changed
+	Scope         string                 `protobuf:"bytes,10,opt,name=scope,proto3" json:"scope,omitempty"`                               // version 6: of what was changed
+	ArchiveRow    uint64                 `protobuf:"varint,170,opt,name=archive_row,json=archiveRow,proto3" json:"archive_row,omitempty"` // version 7: the number of its ArchiveRow; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10747,6 +10852,13 @@ func (x *AuditRecord) GetScope() string {
 		return x.Scope
 	}
 	return ""
+}
+
+func (x *AuditRecord) GetArchiveRow() uint64 {
+	if x != nil {
+		return x.ArchiveRow
+	}
+	return 0
 }
 
 // SnapshotHeader opens a snapshot; SnapshotChunks follow, then a SnapshotTrailer.
@@ -13286,6 +13398,9 @@ type Request struct {
 	//	*Request_Release
 	//	*Request_Attention
 	//	*Request_Acknowledge
+	//	*Request_SetArchive
+	//	*Request_FlushArchive
+	//	*Request_ListArchiveRows
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -13795,6 +13910,33 @@ func (x *Request) GetAcknowledge() *Acknowledge {
 	return nil
 }
 
+func (x *Request) GetSetArchive() *SetArchive {
+	if x != nil {
+		if x, ok := x.Body.(*Request_SetArchive); ok {
+			return x.SetArchive
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetFlushArchive() *FlushArchive {
+	if x != nil {
+		if x, ok := x.Body.(*Request_FlushArchive); ok {
+			return x.FlushArchive
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetListArchiveRows() *ListArchiveRowsRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_ListArchiveRows); ok {
+			return x.ListArchiveRows
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -13993,6 +14135,18 @@ type Request_Acknowledge struct {
 	Acknowledge *Acknowledge `protobuf:"bytes,83,opt,name=acknowledge,proto3,oneof"`
 }
 
+type Request_SetArchive struct {
+	SetArchive *SetArchive `protobuf:"bytes,170,opt,name=set_archive,json=setArchive,proto3,oneof"`
+}
+
+type Request_FlushArchive struct {
+	FlushArchive *FlushArchive `protobuf:"bytes,171,opt,name=flush_archive,json=flushArchive,proto3,oneof"`
+}
+
+type Request_ListArchiveRows struct {
+	ListArchiveRows *ListArchiveRowsRequest `protobuf:"bytes,172,opt,name=list_archive_rows,json=listArchiveRows,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -14088,6 +14242,12 @@ func (*Request_Release) isRequest_Body() {}
 func (*Request_Attention) isRequest_Body() {}
 
 func (*Request_Acknowledge) isRequest_Body() {}
+
+func (*Request_SetArchive) isRequest_Body() {}
+
+func (*Request_FlushArchive) isRequest_Body() {}
+
+func (*Request_ListArchiveRows) isRequest_Body() {}
 
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
@@ -16763,16 +16923,18 @@ type Response struct {
 	Backfills     []*BackfillRecord      `protobuf:"bytes,24,rep,name=backfills,proto3" json:"backfills,omitempty"`
 	Forecasts     []*Forecast            `protobuf:"bytes,25,rep,name=forecasts,proto3" json:"forecasts,omitempty"`
 	Bookings      []*Booking             `protobuf:"bytes,26,rep,name=bookings,proto3" json:"bookings,omitempty"`
-	Resources     []*ResourceUse         `protobuf:"bytes,27,rep,name=resources,proto3" json:"resources,omitempty"`    // in the order of the request
-	Values        []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"`          // get_execution
-	Tokens        []*TokenRecord         `protobuf:"bytes,35,rep,name=tokens,proto3" json:"tokens,omitempty"`          // without hashes
-	Grants        []*Grant               `protobuf:"bytes,36,rep,name=grants,proto3" json:"grants,omitempty"`          // identify: the highest role in each scope, by scope
-	Scoped        bool                   `protobuf:"varint,37,opt,name=scoped,proto3" json:"scoped,omitempty"`         // with status and identify: a scope is defined, so nobody is anonymous
-	Objections    []*Objection           `protobuf:"bytes,130,rep,name=objections,proto3" json:"objections,omitempty"` // trial
-	Dropped       []*DroppedWrite        `protobuf:"bytes,90,rep,name=dropped,proto3" json:"dropped,omitempty"`        // with status, on request: by job
-	Concerns      []*Concern             `protobuf:"bytes,91,rep,name=concerns,proto3" json:"concerns,omitempty"`      // attention, in no order; cut says that there are more
-	Quotas        []*Fill                `protobuf:"bytes,110,rep,name=quotas,proto3" json:"quotas,omitempty"`         // with status, on request: of the reader's scopes, by scope
-	Full          []*Fill                `protobuf:"bytes,111,rep,name=full,proto3" json:"full,omitempty"`             // likewise: the shared tables that are full, or in which a scope has used its share
+	Resources     []*ResourceUse         `protobuf:"bytes,27,rep,name=resources,proto3" json:"resources,omitempty"`                         // in the order of the request
+	Values        []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"`                               // get_execution
+	Tokens        []*TokenRecord         `protobuf:"bytes,35,rep,name=tokens,proto3" json:"tokens,omitempty"`                               // without hashes
+	Grants        []*Grant               `protobuf:"bytes,36,rep,name=grants,proto3" json:"grants,omitempty"`                               // identify: the highest role in each scope, by scope
+	Scoped        bool                   `protobuf:"varint,37,opt,name=scoped,proto3" json:"scoped,omitempty"`                              // with status and identify: a scope is defined, so nobody is anonymous
+	Objections    []*Objection           `protobuf:"bytes,130,rep,name=objections,proto3" json:"objections,omitempty"`                      // trial
+	Dropped       []*DroppedWrite        `protobuf:"bytes,90,rep,name=dropped,proto3" json:"dropped,omitempty"`                             // with status, on request: by job
+	Concerns      []*Concern             `protobuf:"bytes,91,rep,name=concerns,proto3" json:"concerns,omitempty"`                           // attention, in no order; cut says that there are more
+	Quotas        []*Fill                `protobuf:"bytes,110,rep,name=quotas,proto3" json:"quotas,omitempty"`                              // with status, on request: of the reader's scopes, by scope
+	Full          []*Fill                `protobuf:"bytes,111,rep,name=full,proto3" json:"full,omitempty"`                                  // likewise: the shared tables that are full, or in which a scope has used its share
+	Archive       *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                            // with status and list_archive_rows; absent: there never was one
+	ArchiveRows   []*ArchiveRow          `protobuf:"bytes,171,rep,name=archive_rows,json=archiveRows,proto3" json:"archive_rows,omitempty"` // list_archive_rows, the latest first; more is the next value of before
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -17034,6 +17196,20 @@ func (x *Response) GetQuotas() []*Fill {
 func (x *Response) GetFull() []*Fill {
 	if x != nil {
 		return x.Full
+	}
+	return nil
+}
+
+func (x *Response) GetArchive() *ArchiveState {
+	if x != nil {
+		return x.Archive
+	}
+	return nil
+}
+
+func (x *Response) GetArchiveRows() []*ArchiveRow {
+	if x != nil {
+		return x.ArchiveRows
 	}
 	return nil
 }
@@ -17857,6 +18033,876 @@ func (x *ResourceUser) GetMembers() []string {
 	return nil
 }
 
+// ArchiveLocation is the setting of the archive. All objects are directly below url, which belongs to one cluster.
+type ArchiveLocation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`           // s3://BUCKET/PREFIX or file:///FOLDER; it identifies the archive
+	Endpoint      string                 `protobuf:"bytes,2,opt,name=endpoint,proto3" json:"endpoint,omitempty"` // of S3; "": that of AWS
+	Region        string                 `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveLocation) Reset() {
+	*x = ArchiveLocation{}
+	mi := &file_orrery_proto_msgTypes[183]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveLocation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveLocation) ProtoMessage() {}
+
+func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[183]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
+func (*ArchiveLocation) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{183}
+}
+
+func (x *ArchiveLocation) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *ArchiveLocation) GetEndpoint() string {
+	if x != nil {
+		return x.Endpoint
+	}
+	return ""
+}
+
+func (x *ArchiveLocation) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+// ArchiveState is the archive's setting, and the counters of its outbox.
+type ArchiveState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Location      *ArchiveLocation       `protobuf:"bytes,1,opt,name=location,proto3" json:"location,omitempty"`                      // absent: the archive is off, and the outbox is empty
+	LastRow       uint64                 `protobuf:"varint,2,opt,name=last_row,json=lastRow,proto3" json:"last_row,omitempty"`        // the last number that was issued
+	Written       uint64                 `protobuf:"varint,3,opt,name=written,proto3" json:"written,omitempty"`                       // the outbox has no row up to this number
+	Rows          uint64                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`                             // in the outbox
+	Bytes         int64                  `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`                           // likewise
+	Sealed        *ArchiveFile           `protobuf:"bytes,6,opt,name=sealed,proto3" json:"sealed,omitempty"`                          // that is being written; absent: none
+	SealedNs      int64                  `protobuf:"varint,7,opt,name=sealed_ns,json=sealedNs,proto3" json:"sealed_ns,omitempty"`     // the time in the latest file's name
+	Flush         uint64                 `protobuf:"varint,8,opt,name=flush,proto3" json:"flush,omitempty"`                           // the rows up to this number are written without delay
+	Gap           uint64                 `protobuf:"varint,9,opt,name=gap,proto3" json:"gap,omitempty"`                               // the number of the latest gap
+	Dropped       *ArchiveGap            `protobuf:"bytes,10,opt,name=dropped,proto3" json:"dropped,omitempty"`                       // the sum of all gaps at this url; absent: none
+	Error         string                 `protobuf:"bytes,11,opt,name=error,proto3" json:"error,omitempty"`                           // why the last write failed; "": it did not
+	FailingNs     int64                  `protobuf:"varint,12,opt,name=failing_ns,json=failingNs,proto3" json:"failing_ns,omitempty"` // when the first of the failures in a row was recorded
+	WrittenNs     int64                  `protobuf:"varint,13,opt,name=written_ns,json=writtenNs,proto3" json:"written_ns,omitempty"` // when the latest file was written; 0: none at this url
+	LastUrl       string                 `protobuf:"bytes,14,opt,name=last_url,json=lastUrl,proto3" json:"last_url,omitempty"`        // that is or was set
+	Began         uint64                 `protobuf:"varint,15,opt,name=began,proto3" json:"began,omitempty"`                          // the rows up to this number went to another url
+	Copy          *HistoryCopy           `protobuf:"bytes,16,opt,name=copy,proto3" json:"copy,omitempty"`                             // absent: the history from before the setting is in the outbox, or written
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveState) Reset() {
+	*x = ArchiveState{}
+	mi := &file_orrery_proto_msgTypes[184]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveState) ProtoMessage() {}
+
+func (x *ArchiveState) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[184]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
+func (*ArchiveState) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{184}
+}
+
+func (x *ArchiveState) GetLocation() *ArchiveLocation {
+	if x != nil {
+		return x.Location
+	}
+	return nil
+}
+
+func (x *ArchiveState) GetLastRow() uint64 {
+	if x != nil {
+		return x.LastRow
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetWritten() uint64 {
+	if x != nil {
+		return x.Written
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetRows() uint64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetSealed() *ArchiveFile {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
+func (x *ArchiveState) GetSealedNs() int64 {
+	if x != nil {
+		return x.SealedNs
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetFlush() uint64 {
+	if x != nil {
+		return x.Flush
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetGap() uint64 {
+	if x != nil {
+		return x.Gap
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetDropped() *ArchiveGap {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
+func (x *ArchiveState) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *ArchiveState) GetFailingNs() int64 {
+	if x != nil {
+		return x.FailingNs
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetWrittenNs() int64 {
+	if x != nil {
+		return x.WrittenNs
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetLastUrl() string {
+	if x != nil {
+		return x.LastUrl
+	}
+	return ""
+}
+
+func (x *ArchiveState) GetBegan() uint64 {
+	if x != nil {
+		return x.Began
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetCopy() *HistoryCopy {
+	if x != nil {
+		return x.Copy
+	}
+	return nil
+}
+
+// HistoryCopy is the progress of copying the state's history into the outbox. A record is copied if its archive_row
+// is at most ArchiveState.began, or within the rows that were dropped when the archive was turned off.
+type HistoryCopy struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Next          string                 `protobuf:"bytes,1,opt,name=next,proto3" json:"next,omitempty"` // the key to continue at
+	DroppedAfter  uint64                 `protobuf:"varint,2,opt,name=dropped_after,json=droppedAfter,proto3" json:"dropped_after,omitempty"`
+	DroppedTo     uint64                 `protobuf:"varint,3,opt,name=dropped_to,json=droppedTo,proto3" json:"dropped_to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryCopy) Reset() {
+	*x = HistoryCopy{}
+	mi := &file_orrery_proto_msgTypes[185]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryCopy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryCopy) ProtoMessage() {}
+
+func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[185]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
+func (*HistoryCopy) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{185}
+}
+
+func (x *HistoryCopy) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+func (x *HistoryCopy) GetDroppedAfter() uint64 {
+	if x != nil {
+		return x.DroppedAfter
+	}
+	return 0
+}
+
+func (x *HistoryCopy) GetDroppedTo() uint64 {
+	if x != nil {
+		return x.DroppedTo
+	}
+	return 0
+}
+
+// ArchiveRow is a row of the archive. It has no secret values. An execution gets another row if it changes after its
+// row was sealed: by a late result, a repair, or further skips. The row with the highest number counts.
+type ArchiveRow struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Number  uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`                  // increasing, with holes
+	AtNs    int64                  `protobuf:"varint,2,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`          // when the execution closed, the audit entry was made, or the gap begins
+	AddedNs int64                  `protobuf:"varint,3,opt,name=added_ns,json=addedNs,proto3" json:"added_ns,omitempty"` // to the outbox
+	// Types that are valid to be assigned to Body:
+	//
+	//	*ArchiveRow_Execution
+	//	*ArchiveRow_Audit
+	//	*ArchiveRow_Gap
+	Body          isArchiveRow_Body `protobuf_oneof:"body"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveRow) Reset() {
+	*x = ArchiveRow{}
+	mi := &file_orrery_proto_msgTypes[186]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveRow) ProtoMessage() {}
+
+func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[186]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
+func (*ArchiveRow) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{186}
+}
+
+func (x *ArchiveRow) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ArchiveRow) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+func (x *ArchiveRow) GetAddedNs() int64 {
+	if x != nil {
+		return x.AddedNs
+	}
+	return 0
+}
+
+func (x *ArchiveRow) GetBody() isArchiveRow_Body {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *ArchiveRow) GetExecution() *ExecutionRecord {
+	if x != nil {
+		if x, ok := x.Body.(*ArchiveRow_Execution); ok {
+			return x.Execution
+		}
+	}
+	return nil
+}
+
+func (x *ArchiveRow) GetAudit() *AuditRecord {
+	if x != nil {
+		if x, ok := x.Body.(*ArchiveRow_Audit); ok {
+			return x.Audit
+		}
+	}
+	return nil
+}
+
+func (x *ArchiveRow) GetGap() *ArchiveGap {
+	if x != nil {
+		if x, ok := x.Body.(*ArchiveRow_Gap); ok {
+			return x.Gap
+		}
+	}
+	return nil
+}
+
+type isArchiveRow_Body interface {
+	isArchiveRow_Body()
+}
+
+type ArchiveRow_Execution struct {
+	Execution *ExecutionRecord `protobuf:"bytes,4,opt,name=execution,proto3,oneof"` // ended or skipped; with job_name, uid, scope and values
+}
+
+type ArchiveRow_Audit struct {
+	Audit *AuditRecord `protobuf:"bytes,5,opt,name=audit,proto3,oneof"`
+}
+
+type ArchiveRow_Gap struct {
+	Gap *ArchiveGap `protobuf:"bytes,6,opt,name=gap,proto3,oneof"`
+}
+
+func (*ArchiveRow_Execution) isArchiveRow_Body() {}
+
+func (*ArchiveRow_Audit) isArchiveRow_Body() {}
+
+func (*ArchiveRow_Gap) isArchiveRow_Body() {}
+
+// ArchiveGap stands for rows of one day that gave way because the outbox was full.
+type ArchiveGap struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Executions    uint64                 `protobuf:"varint,1,opt,name=executions,proto3" json:"executions,omitempty"`
+	AuditEntries  uint64                 `protobuf:"varint,2,opt,name=audit_entries,json=auditEntries,proto3" json:"audit_entries,omitempty"`
+	FromNs        int64                  `protobuf:"varint,3,opt,name=from_ns,json=fromNs,proto3" json:"from_ns,omitempty"` // the lowest at_ns
+	ToNs          int64                  `protobuf:"varint,4,opt,name=to_ns,json=toNs,proto3" json:"to_ns,omitempty"`       // the highest
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveGap) Reset() {
+	*x = ArchiveGap{}
+	mi := &file_orrery_proto_msgTypes[187]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveGap) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveGap) ProtoMessage() {}
+
+func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[187]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
+func (*ArchiveGap) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{187}
+}
+
+func (x *ArchiveGap) GetExecutions() uint64 {
+	if x != nil {
+		return x.Executions
+	}
+	return 0
+}
+
+func (x *ArchiveGap) GetAuditEntries() uint64 {
+	if x != nil {
+		return x.AuditEntries
+	}
+	return 0
+}
+
+func (x *ArchiveGap) GetFromNs() int64 {
+	if x != nil {
+		return x.FromNs
+	}
+	return 0
+}
+
+func (x *ArchiveGap) GetToNs() int64 {
+	if x != nil {
+		return x.ToNs
+	}
+	return 0
+}
+
+// ArchiveFile is a range of the outbox and the name that it is written under. Its rows never change.
+type ArchiveFile struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// runs/2027/03/03/20270303T140000Z-0000000000000042.jsonl.gz: the day in UTC of at_ns of all its rows, the time of
+	// sealing, and first. Within a folder, later rows are in files whose names sort later.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	First         uint64 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
+	Last          uint64 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveFile) Reset() {
+	*x = ArchiveFile{}
+	mi := &file_orrery_proto_msgTypes[188]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveFile) ProtoMessage() {}
+
+func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[188]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
+func (*ArchiveFile) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{188}
+}
+
+func (x *ArchiveFile) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ArchiveFile) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *ArchiveFile) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+// SetArchive sets the archive, or turns it off and drops the outbox.
+type SetArchive struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Location      *ArchiveLocation       `protobuf:"bytes,1,opt,name=location,proto3" json:"location,omitempty"` // absent: off
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetArchive) Reset() {
+	*x = SetArchive{}
+	mi := &file_orrery_proto_msgTypes[189]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetArchive) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetArchive) ProtoMessage() {}
+
+func (x *SetArchive) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[189]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
+func (*SetArchive) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{189}
+}
+
+func (x *SetArchive) GetLocation() *ArchiveLocation {
+	if x != nil {
+		return x.Location
+	}
+	return nil
+}
+
+// FlushArchive has the rows that are in the outbox written now.
+type FlushArchive struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FlushArchive) Reset() {
+	*x = FlushArchive{}
+	mi := &file_orrery_proto_msgTypes[190]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FlushArchive) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FlushArchive) ProtoMessage() {}
+
+func (x *FlushArchive) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[190]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
+func (*FlushArchive) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{190}
+}
+
+// CopyHistory copies the next part of the history from before the setting into the outbox.
+type CopyHistory struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyHistory) Reset() {
+	*x = CopyHistory{}
+	mi := &file_orrery_proto_msgTypes[191]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyHistory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyHistory) ProtoMessage() {}
+
+func (x *CopyHistory) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[191]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
+func (*CopyHistory) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{191}
+}
+
+// Seal makes the oldest rows of the outbox a file, unless one is sealed already.
+type Seal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Seal) Reset() {
+	*x = Seal{}
+	mi := &file_orrery_proto_msgTypes[192]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Seal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Seal) ProtoMessage() {}
+
+func (x *Seal) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[192]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Seal.ProtoReflect.Descriptor instead.
+func (*Seal) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{192}
+}
+
+// Archived reports the result of writing the sealed file. Success drops its rows.
+type Archived struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Url           string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`     // that it was written to
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"` // "": it was written
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Archived) Reset() {
+	*x = Archived{}
+	mi := &file_orrery_proto_msgTypes[193]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Archived) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Archived) ProtoMessage() {}
+
+func (x *Archived) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[193]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Archived.ProtoReflect.Descriptor instead.
+func (*Archived) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{193}
+}
+
+func (x *Archived) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Archived) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *Archived) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+// ListArchiveRowsRequest lists the rows in the outbox that the author may read. Everyone gets the gaps.
+type ListArchiveRowsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Before        uint64                 `protobuf:"varint,2,opt,name=before,proto3" json:"before,omitempty"` // only rows with a lower number; 0: from the latest
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`   // 0: 1000. An answer can have fewer, or none, although more follow
+	Audit         bool                   `protobuf:"varint,4,opt,name=audit,proto3" json:"audit,omitempty"`   // audit entries instead of executions
+	Job           string                 `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`        // by the name in the row
+	Uid           uint64                 `protobuf:"varint,6,opt,name=uid,proto3" json:"uid,omitempty"`       // of the execution's job; with job, either may match
+	Execution     uint64                 `protobuf:"varint,7,opt,name=execution,proto3" json:"execution,omitempty"`
+	FromNs        int64                  `protobuf:"varint,8,opt,name=from_ns,json=fromNs,proto3" json:"from_ns,omitempty"` // at_ns is at least this; 0: any
+	ToNs          int64                  `protobuf:"varint,9,opt,name=to_ns,json=toNs,proto3" json:"to_ns,omitempty"`       // and below this; 0: any
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListArchiveRowsRequest) Reset() {
+	*x = ListArchiveRowsRequest{}
+	mi := &file_orrery_proto_msgTypes[194]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListArchiveRowsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListArchiveRowsRequest) ProtoMessage() {}
+
+func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[194]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
+func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{194}
+}
+
+func (x *ListArchiveRowsRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *ListArchiveRowsRequest) GetBefore() uint64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *ListArchiveRowsRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ListArchiveRowsRequest) GetAudit() bool {
+	if x != nil {
+		return x.Audit
+	}
+	return false
+}
+
+func (x *ListArchiveRowsRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *ListArchiveRowsRequest) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *ListArchiveRowsRequest) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *ListArchiveRowsRequest) GetFromNs() int64 {
+	if x != nil {
+		return x.FromNs
+	}
+	return 0
+}
+
+func (x *ListArchiveRowsRequest) GetToNs() int64 {
+	if x != nil {
+		return x.ToNs
+	}
+	return 0
+}
+
 // NamedView is a named definition with its users.
 type NamedView struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -17871,7 +18917,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17883,7 +18929,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17896,7 +18942,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -17947,7 +18993,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17959,7 +19005,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17972,7 +19018,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -18015,7 +19061,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18027,7 +19073,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18040,7 +19086,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -18332,7 +19378,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xbf\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xd5\x12\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -18386,7 +19432,13 @@ const file_orrery_proto_rawDesc = "" +
 	"rerunEarly\x12(\n" +
 	"\x05holds\x18R \x01(\v2\x10.orrery.v1.HoldsH\x00R\x05holds\x12.\n" +
 	"\arelease\x18S \x01(\v2\x12.orrery.v1.ReleaseH\x00R\arelease\x12:\n" +
-	"\vacknowledge\x18T \x01(\v2\x16.orrery.v1.AcknowledgeH\x00R\vacknowledgeB\x06\n" +
+	"\vacknowledge\x18T \x01(\v2\x16.orrery.v1.AcknowledgeH\x00R\vacknowledge\x129\n" +
+	"\vset_archive\x18\xaa\x01 \x01(\v2\x15.orrery.v1.SetArchiveH\x00R\n" +
+	"setArchive\x12?\n" +
+	"\rflush_archive\x18\xab\x01 \x01(\v2\x17.orrery.v1.FlushArchiveH\x00R\fflushArchive\x12<\n" +
+	"\fcopy_history\x18\xac\x01 \x01(\v2\x16.orrery.v1.CopyHistoryH\x00R\vcopyHistory\x12&\n" +
+	"\x04seal\x18\xad\x01 \x01(\v2\x0f.orrery.v1.SealH\x00R\x04seal\x122\n" +
+	"\barchived\x18\xae\x01 \x01(\v2\x13.orrery.v1.ArchivedH\x00R\barchivedB\x06\n" +
 	"\x04body\"\xfd\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -18677,7 +19729,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05by_ns\x18\x01 \x01(\x03R\x04byNs\x12\x1b\n" +
 	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"-\n" +
 	"\aDrained\x12\"\n" +
-	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\x88\x03\n" +
+	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\x9d\x03\n" +
 	"\x06Answer\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x10\n" +
@@ -18696,7 +19748,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\vlogins_left\x18x \x01(\rR\n" +
 	"loginsLeft\x12\x14\n" +
 	"\x05stale\x18P \x01(\bR\x05stale\x12\x15\n" +
-	"\x05scope\x18\x8c\x01 \x01(\tR\x05scope\"\x86\b\n" +
+	"\x05scope\x18\x8c\x01 \x01(\tR\x05scope\x12\x13\n" +
+	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\"\xba\b\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -18733,7 +19786,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04held\x18P \x01(\x04R\x04held\x12 \n" +
 	"\fbegan_at_six\x18_ \x01(\bR\n" +
 	"beganAtSix\x12!\n" +
-	"\fshares_users\x18d \x01(\bR\vsharesUsers\"\xbb\x03\n" +
+	"\fshares_users\x18d \x01(\bR\vsharesUsers\x122\n" +
+	"\aarchive\x18\xaa\x01 \x01(\v2\x17.orrery.v1.ArchiveStateR\aarchive\"\xbb\x03\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -18880,7 +19934,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xa4\x11\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xc6\x11\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -18955,7 +20009,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0esealed_results\x18\\ \x03(\v2-.orrery.v1.ExecutionRecord.SealedResultsEntryR\rsealedResults\x12(\n" +
 	"\x06values\x18_ \x03(\v2\x10.orrery.v1.ValueR\x06values\x12\x1f\n" +
 	"\vunder_quota\x18n \x01(\bR\n" +
-	"underQuota\x1aM\n" +
+	"underQuota\x12 \n" +
+	"\varchive_row\x18\xaa\x01 \x01(\x04R\n" +
+	"archiveRow\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -19120,7 +20176,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\arecords\x18\x01 \x03(\v2\x16.orrery.v1.NamedRecordR\arecords\x120\n" +
 	"\x06config\x18\x02 \x01(\v2\x18.orrery.v1.ClusterConfigR\x06config\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x19\n" +
-	"\bzone_set\x18\x04 \x01(\x04R\azoneSet\"\x81\x02\n" +
+	"\bzone_set\x18\x04 \x01(\x04R\azoneSet\"\xa3\x02\n" +
 	"\vAuditRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12)\n" +
@@ -19132,7 +20188,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05about\x18\b \x01(\tR\x05about\x12\x14\n" +
 	"\x05index\x18\t \x01(\x04R\x05index\x12\x14\n" +
 	"\x05scope\x18\n" +
-	" \x01(\tR\x05scope\"R\n" +
+	" \x01(\tR\x05scope\x12 \n" +
+	"\varchive_row\x18\xaa\x01 \x01(\x04R\n" +
+	"archiveRow\"R\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
@@ -19376,7 +20434,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xf4\x16\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xc2\x18\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -19442,7 +20500,11 @@ const file_orrery_proto_rawDesc = "" +
 	"rerunEarly\x12.\n" +
 	"\arelease\x18Q \x01(\v2\x12.orrery.v1.ReleaseH\x00R\arelease\x12;\n" +
 	"\tattention\x18R \x01(\v2\x1b.orrery.v1.AttentionRequestH\x00R\tattention\x12:\n" +
-	"\vacknowledge\x18S \x01(\v2\x16.orrery.v1.AcknowledgeH\x00R\vacknowledgeB\x06\n" +
+	"\vacknowledge\x18S \x01(\v2\x16.orrery.v1.AcknowledgeH\x00R\vacknowledge\x129\n" +
+	"\vset_archive\x18\xaa\x01 \x01(\v2\x15.orrery.v1.SetArchiveH\x00R\n" +
+	"setArchive\x12?\n" +
+	"\rflush_archive\x18\xab\x01 \x01(\v2\x17.orrery.v1.FlushArchiveH\x00R\fflushArchive\x12P\n" +
+	"\x11list_archive_rows\x18\xac\x01 \x01(\v2!.orrery.v1.ListArchiveRowsRequestH\x00R\x0flistArchiveRowsB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -19706,8 +20768,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xa8\n" +
-	"\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\x97\v\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -19746,7 +20807,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\adropped\x18Z \x03(\v2\x17.orrery.v1.DroppedWriteR\adropped\x12.\n" +
 	"\bconcerns\x18[ \x03(\v2\x12.orrery.v1.ConcernR\bconcerns\x12'\n" +
 	"\x06quotas\x18n \x03(\v2\x0f.orrery.v1.FillR\x06quotas\x12#\n" +
-	"\x04full\x18o \x03(\v2\x0f.orrery.v1.FillR\x04full\"\x9e\x01\n" +
+	"\x04full\x18o \x03(\v2\x0f.orrery.v1.FillR\x04full\x122\n" +
+	"\aarchive\x18\xaa\x01 \x01(\v2\x17.orrery.v1.ArchiveStateR\aarchive\x129\n" +
+	"\farchive_rows\x18\xab\x01 \x03(\v2\x15.orrery.v1.ArchiveRowR\varchiveRows\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
@@ -19821,7 +20884,79 @@ const file_orrery_proto_rawDesc = "" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x16\n" +
 	"\x06amount\x18\x03 \x01(\x03R\x06amount\x12\x18\n" +
-	"\amembers\x18\x04 \x03(\tR\amembers\"\xab\x01\n" +
+	"\amembers\x18\x04 \x03(\tR\amembers\"W\n" +
+	"\x0fArchiveLocation\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1a\n" +
+	"\bendpoint\x18\x02 \x01(\tR\bendpoint\x12\x16\n" +
+	"\x06region\x18\x03 \x01(\tR\x06region\"\xfc\x03\n" +
+	"\fArchiveState\x126\n" +
+	"\blocation\x18\x01 \x01(\v2\x1a.orrery.v1.ArchiveLocationR\blocation\x12\x19\n" +
+	"\blast_row\x18\x02 \x01(\x04R\alastRow\x12\x18\n" +
+	"\awritten\x18\x03 \x01(\x04R\awritten\x12\x12\n" +
+	"\x04rows\x18\x04 \x01(\x04R\x04rows\x12\x14\n" +
+	"\x05bytes\x18\x05 \x01(\x03R\x05bytes\x12.\n" +
+	"\x06sealed\x18\x06 \x01(\v2\x16.orrery.v1.ArchiveFileR\x06sealed\x12\x1b\n" +
+	"\tsealed_ns\x18\a \x01(\x03R\bsealedNs\x12\x14\n" +
+	"\x05flush\x18\b \x01(\x04R\x05flush\x12\x10\n" +
+	"\x03gap\x18\t \x01(\x04R\x03gap\x12/\n" +
+	"\adropped\x18\n" +
+	" \x01(\v2\x15.orrery.v1.ArchiveGapR\adropped\x12\x14\n" +
+	"\x05error\x18\v \x01(\tR\x05error\x12\x1d\n" +
+	"\n" +
+	"failing_ns\x18\f \x01(\x03R\tfailingNs\x12\x1d\n" +
+	"\n" +
+	"written_ns\x18\r \x01(\x03R\twrittenNs\x12\x19\n" +
+	"\blast_url\x18\x0e \x01(\tR\alastUrl\x12\x14\n" +
+	"\x05began\x18\x0f \x01(\x04R\x05began\x12*\n" +
+	"\x04copy\x18\x10 \x01(\v2\x16.orrery.v1.HistoryCopyR\x04copy\"e\n" +
+	"\vHistoryCopy\x12\x12\n" +
+	"\x04next\x18\x01 \x01(\tR\x04next\x12#\n" +
+	"\rdropped_after\x18\x02 \x01(\x04R\fdroppedAfter\x12\x1d\n" +
+	"\n" +
+	"dropped_to\x18\x03 \x01(\x04R\tdroppedTo\"\xf3\x01\n" +
+	"\n" +
+	"ArchiveRow\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x13\n" +
+	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x19\n" +
+	"\badded_ns\x18\x03 \x01(\x03R\aaddedNs\x12:\n" +
+	"\texecution\x18\x04 \x01(\v2\x1a.orrery.v1.ExecutionRecordH\x00R\texecution\x12.\n" +
+	"\x05audit\x18\x05 \x01(\v2\x16.orrery.v1.AuditRecordH\x00R\x05audit\x12)\n" +
+	"\x03gap\x18\x06 \x01(\v2\x15.orrery.v1.ArchiveGapH\x00R\x03gapB\x06\n" +
+	"\x04body\"\x7f\n" +
+	"\n" +
+	"ArchiveGap\x12\x1e\n" +
+	"\n" +
+	"executions\x18\x01 \x01(\x04R\n" +
+	"executions\x12#\n" +
+	"\raudit_entries\x18\x02 \x01(\x04R\fauditEntries\x12\x17\n" +
+	"\afrom_ns\x18\x03 \x01(\x03R\x06fromNs\x12\x13\n" +
+	"\x05to_ns\x18\x04 \x01(\x03R\x04toNs\"K\n" +
+	"\vArchiveFile\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\"D\n" +
+	"\n" +
+	"SetArchive\x126\n" +
+	"\blocation\x18\x01 \x01(\v2\x1a.orrery.v1.ArchiveLocationR\blocation\"\x0e\n" +
+	"\fFlushArchive\"\r\n" +
+	"\vCopyHistory\"\x06\n" +
+	"\x04Seal\"F\n" +
+	"\bArchived\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"\xec\x01\n" +
+	"\x16ListArchiveRowsRequest\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12\x16\n" +
+	"\x06before\x18\x02 \x01(\x04R\x06before\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x14\n" +
+	"\x05audit\x18\x04 \x01(\bR\x05audit\x12\x10\n" +
+	"\x03job\x18\x05 \x01(\tR\x03job\x12\x10\n" +
+	"\x03uid\x18\x06 \x01(\x04R\x03uid\x12\x1c\n" +
+	"\texecution\x18\a \x01(\x04R\texecution\x12\x17\n" +
+	"\afrom_ns\x18\b \x01(\x03R\x06fromNs\x12\x13\n" +
+	"\x05to_ns\x18\t \x01(\x03R\x04toNs\"\xab\x01\n" +
 	"\tNamedView\x12.\n" +
 	"\x06record\x18\x01 \x01(\v2\x16.orrery.v1.NamedRecordR\x06record\x12.\n" +
 	"\x06former\x18\x02 \x03(\v2\x16.orrery.v1.NamedRecordR\x06former\x12\x12\n" +
@@ -19851,264 +20986,276 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 222)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 234)
 var file_orrery_proto_goTypes = []any{
-	(*Job)(nil),                   // 0: orrery.v1.Job
-	(*Param)(nil),                 // 1: orrery.v1.Param
-	(*JobTrigger)(nil),            // 2: orrery.v1.JobTrigger
-	(*Values)(nil),                // 3: orrery.v1.Values
-	(*Value)(nil),                 // 4: orrery.v1.Value
-	(*Days)(nil),                  // 5: orrery.v1.Days
-	(*Retry)(nil),                 // 6: orrery.v1.Retry
-	(*Need)(nil),                  // 7: orrery.v1.Need
-	(*Notify)(nil),                // 8: orrery.v1.Notify
-	(*Webhook)(nil),               // 9: orrery.v1.Webhook
-	(*Processor)(nil),             // 10: orrery.v1.Processor
-	(*Named)(nil),                 // 11: orrery.v1.Named
-	(*Scope)(nil),                 // 12: orrery.v1.Scope
-	(*Grant)(nil),                 // 13: orrery.v1.Grant
-	(*Pause)(nil),                 // 14: orrery.v1.Pause
-	(*ClusterConfig)(nil),         // 15: orrery.v1.ClusterConfig
-	(*Decision)(nil),              // 16: orrery.v1.Decision
-	(*FireTime)(nil),              // 17: orrery.v1.FireTime
-	(*Result)(nil),                // 18: orrery.v1.Result
-	(*HandOver)(nil),              // 19: orrery.v1.HandOver
-	(*Handed)(nil),                // 20: orrery.v1.Handed
-	(*AttemptRef)(nil),            // 21: orrery.v1.AttemptRef
-	(*Entry)(nil),                 // 22: orrery.v1.Entry
-	(*Ticket)(nil),                // 23: orrery.v1.Ticket
-	(*Command)(nil),               // 24: orrery.v1.Command
-	(*Author)(nil),                // 25: orrery.v1.Author
-	(*JobBase)(nil),               // 26: orrery.v1.JobBase
-	(*PutJob)(nil),                // 27: orrery.v1.PutJob
-	(*WriteNamed)(nil),            // 28: orrery.v1.WriteNamed
-	(*WriteJobs)(nil),             // 29: orrery.v1.WriteJobs
-	(*Tally)(nil),                 // 30: orrery.v1.Tally
-	(*DeleteJob)(nil),             // 31: orrery.v1.DeleteJob
-	(*SetEnabled)(nil),            // 32: orrery.v1.SetEnabled
-	(*Fire)(nil),                  // 33: orrery.v1.Fire
-	(*FireItem)(nil),              // 34: orrery.v1.FireItem
-	(*Place)(nil),                 // 35: orrery.v1.Place
-	(*Trigger)(nil),               // 36: orrery.v1.Trigger
-	(*Boot)(nil),                  // 37: orrery.v1.Boot
-	(*Manual)(nil),                // 38: orrery.v1.Manual
-	(*Backfill)(nil),              // 39: orrery.v1.Backfill
-	(*StartBackfill)(nil),         // 40: orrery.v1.StartBackfill
-	(*CancelBackfill)(nil),        // 41: orrery.v1.CancelBackfill
-	(*Repair)(nil),                // 42: orrery.v1.Repair
-	(*CheckFinish)(nil),           // 43: orrery.v1.CheckFinish
-	(*Book)(nil),                  // 44: orrery.v1.Book
-	(*Ping)(nil),                  // 45: orrery.v1.Ping
-	(*CancelBooking)(nil),         // 46: orrery.v1.CancelBooking
-	(*OutboxKey)(nil),             // 47: orrery.v1.OutboxKey
-	(*Assign)(nil),                // 48: orrery.v1.Assign
-	(*AssignItem)(nil),            // 49: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),        // 50: orrery.v1.SlotAssignment
-	(*Finish)(nil),                // 51: orrery.v1.Finish
-	(*FinishItem)(nil),            // 52: orrery.v1.FinishItem
-	(*Lost)(nil),                  // 53: orrery.v1.Lost
-	(*LostItem)(nil),              // 54: orrery.v1.LostItem
-	(*MarkOrphan)(nil),            // 55: orrery.v1.MarkOrphan
-	(*RerunEarly)(nil),            // 56: orrery.v1.RerunEarly
-	(*Acknowledge)(nil),           // 57: orrery.v1.Acknowledge
-	(*Acknowledgement)(nil),       // 58: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),      // 59: orrery.v1.AttentionRequest
-	(*Concern)(nil),               // 60: orrery.v1.Concern
-	(*Holds)(nil),                 // 61: orrery.v1.Holds
-	(*Hold)(nil),                  // 62: orrery.v1.Hold
-	(*Release)(nil),               // 63: orrery.v1.Release
-	(*Cancel)(nil),                // 64: orrery.v1.Cancel
-	(*Forget)(nil),                // 65: orrery.v1.Forget
-	(*ExpiredJob)(nil),            // 66: orrery.v1.ExpiredJob
-	(*Slow)(nil),                  // 67: orrery.v1.Slow
-	(*SetClusterConfig)(nil),      // 68: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),             // 69: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),          // 70: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),          // 71: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),          // 72: orrery.v1.ClearHistory
-	(*PutSecret)(nil),             // 73: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),          // 74: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),            // 75: orrery.v1.WriteToken
-	(*Note)(nil),                  // 76: orrery.v1.Note
-	(*MoveDue)(nil),               // 77: orrery.v1.MoveDue
-	(*MovedDue)(nil),              // 78: orrery.v1.MovedDue
-	(*SetClock)(nil),              // 79: orrery.v1.SetClock
-	(*Drained)(nil),               // 80: orrery.v1.Drained
-	(*Answer)(nil),                // 81: orrery.v1.Answer
-	(*StateMeta)(nil),             // 82: orrery.v1.StateMeta
-	(*JobRecord)(nil),             // 83: orrery.v1.JobRecord
-	(*JobState)(nil),              // 84: orrery.v1.JobState
-	(*FiredSpan)(nil),             // 85: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),           // 86: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 87: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 88: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 89: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 90: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 91: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 92: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 93: orrery.v1.Watch
-	(*Parent)(nil),                // 94: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 95: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 96: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 97: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 98: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 99: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 100: orrery.v1.Notification
-	(*DayCount)(nil),              // 101: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 102: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),           // 103: orrery.v1.TokenRecord
-	(*Booking)(nil),               // 104: orrery.v1.Booking
-	(*Body)(nil),                  // 105: orrery.v1.Body
-	(*NamedRecord)(nil),           // 106: orrery.v1.NamedRecord
-	(*Catalog)(nil),               // 107: orrery.v1.Catalog
-	(*AuditRecord)(nil),           // 108: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 109: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 110: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 111: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 112: orrery.v1.Event
-	(*Envelope)(nil),              // 113: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 114: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 115: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 116: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),               // 117: orrery.v1.Watches
-	(*AskHash)(nil),               // 118: orrery.v1.AskHash
-	(*HashKnown)(nil),             // 119: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),        // 120: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),         // 121: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),             // 122: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 123: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 124: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),         // 125: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),         // 126: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),            // 127: orrery.v1.RunAttempt
-	(*Confinement)(nil),           // 128: orrery.v1.Confinement
-	(*AttemptStarted)(nil),        // 129: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 130: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 131: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 132: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 133: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 134: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 135: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 136: orrery.v1.ClientReply
-	(*Request)(nil),               // 137: orrery.v1.Request
-	(*ListTokensRequest)(nil),     // 138: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),       // 139: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),          // 140: orrery.v1.TrialRequest
-	(*Objection)(nil),             // 141: orrery.v1.Objection
-	(*Detach)(nil),                // 142: orrery.v1.Detach
-	(*Pipeline)(nil),              // 143: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),      // 144: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 145: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 146: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 147: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 148: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 149: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 150: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 151: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 152: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 153: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 154: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 155: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 156: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 157: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 158: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 159: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 160: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 161: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 162: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 163: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 164: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 165: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 166: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),           // 167: orrery.v1.BookRequest
-	(*PingRequest)(nil),           // 168: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),   // 169: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),    // 170: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),      // 171: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 172: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 173: orrery.v1.Response
-	(*JobRuns)(nil),               // 174: orrery.v1.JobRuns
-	(*Streak)(nil),                // 175: orrery.v1.Streak
-	(*Run)(nil),                   // 176: orrery.v1.Run
-	(*Count)(nil),                 // 177: orrery.v1.Count
-	(*ReadyJob)(nil),              // 178: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 179: orrery.v1.SecretView
-	(*ResourceUse)(nil),           // 180: orrery.v1.ResourceUse
-	(*Fill)(nil),                  // 181: orrery.v1.Fill
-	(*ResourceUser)(nil),          // 182: orrery.v1.ResourceUser
-	(*NamedView)(nil),             // 183: orrery.v1.NamedView
-	(*JobView)(nil),               // 184: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 185: orrery.v1.NotedAttempt
-	nil,                           // 186: orrery.v1.Job.TagsEntry
-	nil,                           // 187: orrery.v1.Job.MetadataEntry
-	nil,                           // 188: orrery.v1.Job.LabelsEntry
-	nil,                           // 189: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 190: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 191: orrery.v1.Job.ParamsEntry
-	nil,                           // 192: orrery.v1.Job.UsesEntry
-	nil,                           // 193: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 194: orrery.v1.Values.PlainEntry
-	nil,                           // 195: orrery.v1.Values.SealedEntry
-	nil,                           // 196: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 197: orrery.v1.Processor.ConfigEntry
-	nil,                           // 198: orrery.v1.Scope.MembersEntry
-	nil,                           // 199: orrery.v1.Scope.QuotasEntry
-	nil,                           // 200: orrery.v1.Pause.MembersEntry
-	nil,                           // 201: orrery.v1.Result.ResultsEntry
-	nil,                           // 202: orrery.v1.Handed.SealedEntry
-	nil,                           // 203: orrery.v1.Repair.ResultsEntry
-	nil,                           // 204: orrery.v1.Repair.SealedEntry
-	nil,                           // 205: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 206: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 207: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                           // 208: orrery.v1.Parent.ResultsEntry
-	nil,                           // 209: orrery.v1.Notification.SecretsEntry
-	nil,                           // 210: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                           // 211: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                           // 212: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                           // 213: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                           // 214: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 215: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 216: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 217: orrery.v1.Confinement.MembersEntry
-	nil,                           // 218: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                           // 219: orrery.v1.Pipeline.ClaimsEntry
-	nil,                           // 220: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 221: orrery.v1.ListJobsRequest.LabelsEntry
+	(*Job)(nil),                    // 0: orrery.v1.Job
+	(*Param)(nil),                  // 1: orrery.v1.Param
+	(*JobTrigger)(nil),             // 2: orrery.v1.JobTrigger
+	(*Values)(nil),                 // 3: orrery.v1.Values
+	(*Value)(nil),                  // 4: orrery.v1.Value
+	(*Days)(nil),                   // 5: orrery.v1.Days
+	(*Retry)(nil),                  // 6: orrery.v1.Retry
+	(*Need)(nil),                   // 7: orrery.v1.Need
+	(*Notify)(nil),                 // 8: orrery.v1.Notify
+	(*Webhook)(nil),                // 9: orrery.v1.Webhook
+	(*Processor)(nil),              // 10: orrery.v1.Processor
+	(*Named)(nil),                  // 11: orrery.v1.Named
+	(*Scope)(nil),                  // 12: orrery.v1.Scope
+	(*Grant)(nil),                  // 13: orrery.v1.Grant
+	(*Pause)(nil),                  // 14: orrery.v1.Pause
+	(*ClusterConfig)(nil),          // 15: orrery.v1.ClusterConfig
+	(*Decision)(nil),               // 16: orrery.v1.Decision
+	(*FireTime)(nil),               // 17: orrery.v1.FireTime
+	(*Result)(nil),                 // 18: orrery.v1.Result
+	(*HandOver)(nil),               // 19: orrery.v1.HandOver
+	(*Handed)(nil),                 // 20: orrery.v1.Handed
+	(*AttemptRef)(nil),             // 21: orrery.v1.AttemptRef
+	(*Entry)(nil),                  // 22: orrery.v1.Entry
+	(*Ticket)(nil),                 // 23: orrery.v1.Ticket
+	(*Command)(nil),                // 24: orrery.v1.Command
+	(*Author)(nil),                 // 25: orrery.v1.Author
+	(*JobBase)(nil),                // 26: orrery.v1.JobBase
+	(*PutJob)(nil),                 // 27: orrery.v1.PutJob
+	(*WriteNamed)(nil),             // 28: orrery.v1.WriteNamed
+	(*WriteJobs)(nil),              // 29: orrery.v1.WriteJobs
+	(*Tally)(nil),                  // 30: orrery.v1.Tally
+	(*DeleteJob)(nil),              // 31: orrery.v1.DeleteJob
+	(*SetEnabled)(nil),             // 32: orrery.v1.SetEnabled
+	(*Fire)(nil),                   // 33: orrery.v1.Fire
+	(*FireItem)(nil),               // 34: orrery.v1.FireItem
+	(*Place)(nil),                  // 35: orrery.v1.Place
+	(*Trigger)(nil),                // 36: orrery.v1.Trigger
+	(*Boot)(nil),                   // 37: orrery.v1.Boot
+	(*Manual)(nil),                 // 38: orrery.v1.Manual
+	(*Backfill)(nil),               // 39: orrery.v1.Backfill
+	(*StartBackfill)(nil),          // 40: orrery.v1.StartBackfill
+	(*CancelBackfill)(nil),         // 41: orrery.v1.CancelBackfill
+	(*Repair)(nil),                 // 42: orrery.v1.Repair
+	(*CheckFinish)(nil),            // 43: orrery.v1.CheckFinish
+	(*Book)(nil),                   // 44: orrery.v1.Book
+	(*Ping)(nil),                   // 45: orrery.v1.Ping
+	(*CancelBooking)(nil),          // 46: orrery.v1.CancelBooking
+	(*OutboxKey)(nil),              // 47: orrery.v1.OutboxKey
+	(*Assign)(nil),                 // 48: orrery.v1.Assign
+	(*AssignItem)(nil),             // 49: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),         // 50: orrery.v1.SlotAssignment
+	(*Finish)(nil),                 // 51: orrery.v1.Finish
+	(*FinishItem)(nil),             // 52: orrery.v1.FinishItem
+	(*Lost)(nil),                   // 53: orrery.v1.Lost
+	(*LostItem)(nil),               // 54: orrery.v1.LostItem
+	(*MarkOrphan)(nil),             // 55: orrery.v1.MarkOrphan
+	(*RerunEarly)(nil),             // 56: orrery.v1.RerunEarly
+	(*Acknowledge)(nil),            // 57: orrery.v1.Acknowledge
+	(*Acknowledgement)(nil),        // 58: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 59: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 60: orrery.v1.Concern
+	(*Holds)(nil),                  // 61: orrery.v1.Holds
+	(*Hold)(nil),                   // 62: orrery.v1.Hold
+	(*Release)(nil),                // 63: orrery.v1.Release
+	(*Cancel)(nil),                 // 64: orrery.v1.Cancel
+	(*Forget)(nil),                 // 65: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 66: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 67: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 68: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),              // 69: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 70: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 71: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 72: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 73: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 74: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 75: orrery.v1.WriteToken
+	(*Note)(nil),                   // 76: orrery.v1.Note
+	(*MoveDue)(nil),                // 77: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 78: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 79: orrery.v1.SetClock
+	(*Drained)(nil),                // 80: orrery.v1.Drained
+	(*Answer)(nil),                 // 81: orrery.v1.Answer
+	(*StateMeta)(nil),              // 82: orrery.v1.StateMeta
+	(*JobRecord)(nil),              // 83: orrery.v1.JobRecord
+	(*JobState)(nil),               // 84: orrery.v1.JobState
+	(*FiredSpan)(nil),              // 85: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 86: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 87: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 88: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 89: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 90: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 91: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 92: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                  // 93: orrery.v1.Watch
+	(*Parent)(nil),                 // 94: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 95: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 96: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 97: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 98: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),          // 99: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 100: orrery.v1.Notification
+	(*DayCount)(nil),               // 101: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 102: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 103: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 104: orrery.v1.Booking
+	(*Body)(nil),                   // 105: orrery.v1.Body
+	(*NamedRecord)(nil),            // 106: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 107: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 108: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 109: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 110: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 111: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 112: orrery.v1.Event
+	(*Envelope)(nil),               // 113: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 114: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 115: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 116: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 117: orrery.v1.Watches
+	(*AskHash)(nil),                // 118: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 119: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 120: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 121: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 122: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 123: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 124: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),          // 125: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 126: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 127: orrery.v1.RunAttempt
+	(*Confinement)(nil),            // 128: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 129: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 130: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 131: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 132: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 133: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 134: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 135: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 136: orrery.v1.ClientReply
+	(*Request)(nil),                // 137: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 138: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 139: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 140: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 141: orrery.v1.Objection
+	(*Detach)(nil),                 // 142: orrery.v1.Detach
+	(*Pipeline)(nil),               // 143: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 144: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 145: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 146: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 147: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 148: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 149: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 150: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 151: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 152: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 153: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 154: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 155: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 156: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 157: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 158: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 159: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 160: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),        // 161: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 162: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 163: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil),  // 164: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 165: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 166: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 167: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 168: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 169: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 170: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 171: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 172: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 173: orrery.v1.Response
+	(*JobRuns)(nil),                // 174: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 175: orrery.v1.Streak
+	(*Run)(nil),                    // 176: orrery.v1.Run
+	(*Count)(nil),                  // 177: orrery.v1.Count
+	(*ReadyJob)(nil),               // 178: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 179: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 180: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 181: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 182: orrery.v1.ResourceUser
+	(*ArchiveLocation)(nil),        // 183: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 184: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 185: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 186: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 187: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 188: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 189: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 190: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 191: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 192: orrery.v1.Seal
+	(*Archived)(nil),               // 193: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 194: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 195: orrery.v1.NamedView
+	(*JobView)(nil),                // 196: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 197: orrery.v1.NotedAttempt
+	nil,                            // 198: orrery.v1.Job.TagsEntry
+	nil,                            // 199: orrery.v1.Job.MetadataEntry
+	nil,                            // 200: orrery.v1.Job.LabelsEntry
+	nil,                            // 201: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 202: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 203: orrery.v1.Job.ParamsEntry
+	nil,                            // 204: orrery.v1.Job.UsesEntry
+	nil,                            // 205: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 206: orrery.v1.Values.PlainEntry
+	nil,                            // 207: orrery.v1.Values.SealedEntry
+	nil,                            // 208: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 209: orrery.v1.Processor.ConfigEntry
+	nil,                            // 210: orrery.v1.Scope.MembersEntry
+	nil,                            // 211: orrery.v1.Scope.QuotasEntry
+	nil,                            // 212: orrery.v1.Pause.MembersEntry
+	nil,                            // 213: orrery.v1.Result.ResultsEntry
+	nil,                            // 214: orrery.v1.Handed.SealedEntry
+	nil,                            // 215: orrery.v1.Repair.ResultsEntry
+	nil,                            // 216: orrery.v1.Repair.SealedEntry
+	nil,                            // 217: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 218: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 219: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 220: orrery.v1.Parent.ResultsEntry
+	nil,                            // 221: orrery.v1.Notification.SecretsEntry
+	nil,                            // 222: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 223: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 224: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 225: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 226: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 227: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 228: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 229: orrery.v1.Confinement.MembersEntry
+	nil,                            // 230: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 231: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 232: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 233: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	186, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	187, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	188, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	198, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	199, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	200, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	189, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	190, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	201, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	202, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	191, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	203, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	192, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	193, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	194, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	195, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	204, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	205, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	206, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	207, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	196, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	197, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	208, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	209, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	198, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	210, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	143, // 24: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	199, // 25: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	211, // 25: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	5,   // 26: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	200, // 27: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	212, // 27: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	17,  // 28: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	201, // 29: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	213, // 29: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	20,  // 30: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	202, // 31: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	214, // 31: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	23,  // 32: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	24,  // 33: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	25,  // 34: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -20149,251 +21296,270 @@ var file_orrery_proto_depIdxs = []int32{
 	61,  // 69: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
 	63,  // 70: orrery.v1.Command.release:type_name -> orrery.v1.Release
 	57,  // 71: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	0,   // 72: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	26,  // 73: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	16,  // 74: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	30,  // 75: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	11,  // 76: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	27,  // 77: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	31,  // 78: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	26,  // 79: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	16,  // 80: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	26,  // 81: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	16,  // 82: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	34,  // 83: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	16,  // 84: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	35,  // 85: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	38,  // 86: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	47,  // 87: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	39,  // 88: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	37,  // 89: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	35,  // 90: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	26,  // 91: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	3,   // 92: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	3,   // 93: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	39,  // 94: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	152, // 95: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	203, // 96: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	3,   // 97: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	204, // 98: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	87,  // 99: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	86,  // 100: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	167, // 101: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	26,  // 102: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	168, // 103: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	26,  // 104: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	16,  // 105: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	49,  // 106: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	50,  // 107: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	35,  // 108: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	52,  // 109: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	21,  // 110: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 111: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	54,  // 112: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	21,  // 113: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 114: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	26,  // 115: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	40,  // 116: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	175, // 117: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	87,  // 118: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	58,  // 119: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	62,  // 120: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	66,  // 121: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	15,  // 122: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	71,  // 123: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 124: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	26,  // 125: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	103, // 126: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	78,  // 127: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	15,  // 128: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 129: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	25,  // 130: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	121, // 131: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	91,  // 132: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	91,  // 133: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	86,  // 134: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	87,  // 135: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	85,  // 136: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	85,  // 137: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	58,  // 138: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	88,  // 139: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	152, // 140: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	90,  // 141: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	41,  // 142: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	25,  // 143: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	94,  // 144: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	95,  // 145: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	93,  // 146: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 147: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 148: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	25,  // 149: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	205, // 150: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	206, // 151: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	19,  // 152: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	207, // 153: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	4,   // 154: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	208, // 155: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	3,   // 156: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	96,  // 157: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	20,  // 158: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	18,  // 159: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	47,  // 160: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	94,  // 161: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 162: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	94,  // 163: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 164: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	81,  // 165: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 166: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	92,  // 167: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	209, // 168: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	87,  // 169: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	25,  // 170: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	25,  // 171: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	3,   // 172: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	25,  // 173: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	105, // 174: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	11,  // 175: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	25,  // 176: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	106, // 177: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	15,  // 178: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	25,  // 179: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	21,  // 180: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	115, // 181: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	210, // 182: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	211, // 183: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	21,  // 184: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	120, // 185: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 186: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	212, // 187: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	213, // 188: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	121, // 189: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	128, // 190: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	2,   // 191: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	21,  // 192: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	214, // 193: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	215, // 194: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	94,  // 195: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	216, // 196: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 197: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	128, // 198: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	19,  // 199: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	217, // 200: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	21,  // 201: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 202: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 203: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 204: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 205: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 206: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	137, // 207: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	173, // 208: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	25,  // 209: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	146, // 210: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	147, // 211: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	148, // 212: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	149, // 213: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	155, // 214: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	156, // 215: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	68,  // 216: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	157, // 217: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	160, // 218: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	164, // 219: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	172, // 220: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	151, // 221: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	158, // 222: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	150, // 223: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	159, // 224: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	73,  // 225: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	74,  // 226: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	165, // 227: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	76,  // 228: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	171, // 229: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	160, // 230: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	161, // 231: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	162, // 232: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	163, // 233: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	144, // 234: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	145, // 235: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	28,  // 236: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	166, // 237: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	149, // 238: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	152, // 239: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	41,  // 240: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	153, // 241: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	154, // 242: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	167, // 243: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	46,  // 244: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	169, // 245: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	170, // 246: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	42,  // 247: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	75,  // 248: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	138, // 249: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	139, // 250: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	140, // 251: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	142, // 252: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	168, // 253: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	147, // 254: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	63,  // 255: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	59,  // 256: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	57,  // 257: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	218, // 258: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	11,  // 259: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	29,  // 260: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	219, // 261: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	146, // 262: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	147, // 263: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 264: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	30,  // 265: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 266: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 267: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	220, // 268: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	221, // 269: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 270: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	105, // 271: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	81,  // 272: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	184, // 273: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	92,  // 274: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 275: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	101, // 276: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	179, // 277: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	108, // 278: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	174, // 279: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	177, // 280: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	183, // 281: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	89,  // 282: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	87,  // 283: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	104, // 284: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	180, // 285: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 286: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	103, // 287: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 288: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	141, // 289: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	71,  // 290: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	60,  // 291: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	181, // 292: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	181, // 293: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	176, // 294: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	175, // 295: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	178, // 296: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	25,  // 297: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	182, // 298: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	182, // 299: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	106, // 300: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	106, // 301: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	83,  // 302: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	84,  // 303: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	83,  // 304: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	127, // 305: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 306: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 307: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 308: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 309: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 310: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 311: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	312, // [312:312] is the sub-list for method output_type
-	312, // [312:312] is the sub-list for method input_type
-	312, // [312:312] is the sub-list for extension type_name
-	312, // [312:312] is the sub-list for extension extendee
-	0,   // [0:312] is the sub-list for field type_name
+	189, // 72: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	190, // 73: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	191, // 74: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	192, // 75: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	193, // 76: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	0,   // 77: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	26,  // 78: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	16,  // 79: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	30,  // 80: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	11,  // 81: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	27,  // 82: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	31,  // 83: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	26,  // 84: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	16,  // 85: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	26,  // 86: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	16,  // 87: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	34,  // 88: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	16,  // 89: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	35,  // 90: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	38,  // 91: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	47,  // 92: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	39,  // 93: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	37,  // 94: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	35,  // 95: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	26,  // 96: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	3,   // 97: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	3,   // 98: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	39,  // 99: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	152, // 100: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	215, // 101: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	3,   // 102: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	216, // 103: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	87,  // 104: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	86,  // 105: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	167, // 106: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	26,  // 107: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	168, // 108: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	26,  // 109: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	16,  // 110: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	49,  // 111: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	50,  // 112: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	35,  // 113: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	52,  // 114: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	21,  // 115: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 116: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	54,  // 117: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	21,  // 118: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 119: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	26,  // 120: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	40,  // 121: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	175, // 122: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	87,  // 123: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	58,  // 124: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	62,  // 125: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	66,  // 126: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	15,  // 127: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	71,  // 128: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 129: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	26,  // 130: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	103, // 131: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	78,  // 132: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	15,  // 133: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	184, // 134: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	0,   // 135: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	25,  // 136: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	121, // 137: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	91,  // 138: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	91,  // 139: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	86,  // 140: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	87,  // 141: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	85,  // 142: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	85,  // 143: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	58,  // 144: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	88,  // 145: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	152, // 146: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	90,  // 147: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	41,  // 148: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	25,  // 149: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	94,  // 150: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	95,  // 151: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	93,  // 152: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 153: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 154: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	25,  // 155: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	217, // 156: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	218, // 157: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	19,  // 158: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	219, // 159: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	4,   // 160: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	220, // 161: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	3,   // 162: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	96,  // 163: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	20,  // 164: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	18,  // 165: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	47,  // 166: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	94,  // 167: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 168: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	94,  // 169: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 170: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	81,  // 171: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 172: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	92,  // 173: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	221, // 174: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	87,  // 175: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	25,  // 176: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	25,  // 177: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	3,   // 178: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	25,  // 179: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	105, // 180: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	11,  // 181: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	25,  // 182: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	106, // 183: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	15,  // 184: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	25,  // 185: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	21,  // 186: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	115, // 187: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	222, // 188: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	223, // 189: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	21,  // 190: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	120, // 191: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 192: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	224, // 193: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	225, // 194: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	121, // 195: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	128, // 196: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	2,   // 197: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	21,  // 198: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	226, // 199: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	227, // 200: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	94,  // 201: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	228, // 202: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 203: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	128, // 204: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	19,  // 205: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	229, // 206: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	21,  // 207: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 208: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 209: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 210: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 211: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 212: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	137, // 213: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	173, // 214: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	25,  // 215: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	146, // 216: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	147, // 217: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	148, // 218: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	149, // 219: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	155, // 220: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	156, // 221: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	68,  // 222: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	157, // 223: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	160, // 224: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	164, // 225: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	172, // 226: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	151, // 227: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	158, // 228: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	150, // 229: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	159, // 230: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	73,  // 231: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	74,  // 232: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	165, // 233: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	76,  // 234: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	171, // 235: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	160, // 236: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	161, // 237: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	162, // 238: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	163, // 239: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	144, // 240: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	145, // 241: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	28,  // 242: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	166, // 243: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	149, // 244: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	152, // 245: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	41,  // 246: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	153, // 247: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	154, // 248: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	167, // 249: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	46,  // 250: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	169, // 251: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	170, // 252: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	42,  // 253: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	75,  // 254: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	138, // 255: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	139, // 256: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	140, // 257: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	142, // 258: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	168, // 259: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	147, // 260: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	63,  // 261: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	59,  // 262: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	57,  // 263: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	189, // 264: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	190, // 265: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	194, // 266: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	230, // 267: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	11,  // 268: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	29,  // 269: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	231, // 270: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	146, // 271: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	147, // 272: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 273: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	30,  // 274: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 275: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 276: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	232, // 277: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	233, // 278: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 279: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	105, // 280: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	81,  // 281: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	196, // 282: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	92,  // 283: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 284: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	101, // 285: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	179, // 286: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	108, // 287: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	174, // 288: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	177, // 289: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	195, // 290: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	89,  // 291: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	87,  // 292: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	104, // 293: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	180, // 294: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 295: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	103, // 296: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 297: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	141, // 298: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	71,  // 299: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	60,  // 300: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	181, // 301: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	181, // 302: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	184, // 303: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	186, // 304: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	176, // 305: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	175, // 306: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	178, // 307: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	25,  // 308: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	182, // 309: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	182, // 310: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	183, // 311: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	188, // 312: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	187, // 313: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	185, // 314: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	92,  // 315: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	108, // 316: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	187, // 317: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	183, // 318: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	106, // 319: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	106, // 320: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	83,  // 321: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	84,  // 322: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	83,  // 323: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	127, // 324: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 325: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 326: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 327: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 328: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 329: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 330: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	331, // [331:331] is the sub-list for method output_type
+	331, // [331:331] is the sub-list for method input_type
+	331, // [331:331] is the sub-list for extension type_name
+	331, // [331:331] is the sub-list for extension extendee
+	0,   // [0:331] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -20440,6 +21606,11 @@ func file_orrery_proto_init() {
 		(*Command_Holds)(nil),
 		(*Command_Release)(nil),
 		(*Command_Acknowledge)(nil),
+		(*Command_SetArchive)(nil),
+		(*Command_FlushArchive)(nil),
+		(*Command_CopyHistory)(nil),
+		(*Command_Seal)(nil),
+		(*Command_Archived)(nil),
 	}
 	file_orrery_proto_msgTypes[36].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
@@ -20503,11 +21674,19 @@ func file_orrery_proto_init() {
 		(*Request_Release)(nil),
 		(*Request_Attention)(nil),
 		(*Request_Acknowledge)(nil),
+		(*Request_SetArchive)(nil),
+		(*Request_FlushArchive)(nil),
+		(*Request_ListArchiveRows)(nil),
 	}
 	file_orrery_proto_msgTypes[168].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
+	}
+	file_orrery_proto_msgTypes[186].OneofWrappers = []any{
+		(*ArchiveRow_Execution)(nil),
+		(*ArchiveRow_Audit)(nil),
+		(*ArchiveRow_Gap)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -20515,7 +21694,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   222,
+			NumMessages:   234,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

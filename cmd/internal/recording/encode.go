@@ -33,7 +33,7 @@ var errSnapshot = errors.New("a snapshot is being read")
 var ports = []reflect.Type{
 	reflect.TypeFor[actors.Env](), reflect.TypeFor[store.Log](), reflect.TypeFor[store.Disk](),
 	reflect.TypeFor[actors.Supervisor](), reflect.TypeFor[actors.Membership](), reflect.TypeFor[actors.Notify](),
-	reflect.TypeFor[actors.Sources](), reflect.TypeFor[*store.State](),
+	reflect.TypeFor[actors.Sources](), reflect.TypeFor[*store.State](), reflect.TypeFor[actors.Archive](),
 }
 
 // form says how values of a type are encoded.

@@ -165,6 +165,9 @@ func (w *interceptor) wrap(p actors.Ports) actors.Ports {
 	if p.Notify != nil {
 		p.Notify = notifyInterceptor{w, p.Notify}
 	}
+	if p.Archive != nil {
+		p.Archive = archiveInterceptor{w, p.Archive}
+	}
 	if p.Sources != nil {
 		p.Sources = sourcesInterceptor{w, p.Sources}
 	}
@@ -293,6 +296,16 @@ func (m membershipInterceptor) Leave() {
 	m.gossip.Leave()
 }
 
+type archiveInterceptor struct {
+	*interceptor
+	archive actors.Archive
+}
+
+func (a archiveInterceptor) Write(file actors.WriteArchive) {
+	a.effects.act(actArchive, uint64(len(file.Rows)))
+	a.archive.Write(file)
+}
+
 type notifyInterceptor struct {
 	*interceptor
 	notify actors.Notify
@@ -362,6 +375,7 @@ const (
 	actListen
 	actAck
 	actClose
+	actArchive // actors.Archive
 )
 
 // acts holds the format of each act, with a verb for each field: %a is an actor, %k a message type, %d a number, %t a
@@ -397,6 +411,7 @@ var acts = [...]string{
 	actListen:      "listen for watch %d",
 	actAck:         "acknowledge the message of watch %d",
 	actClose:       "close watch %d",
+	actArchive:     "write %d rows to the archive",
 }
 
 // displayFormats overrides how acts are shown. Each has the same verbs as its format in acts, in the same order.
@@ -410,6 +425,7 @@ var displayFormats = map[act]string{
 var actorNames = []string{
 	actors.GatewayName, actors.ProposerName, actors.StoreName, actors.SchedulerName, actors.DispatcherName,
 	actors.ChainName, actors.ExecutorName, actors.RosterName, actors.JanitorName, actors.NotifierName, actors.WatcherName,
+	actors.ArchiverName,
 }
 
 // indexOf returns the number of an actor; ok is false if there is none.

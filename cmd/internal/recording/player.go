@@ -285,11 +285,12 @@ func (p *player) restoreActor(body []byte) {
 	cut := r.number()
 	a := &replayed{player: p, interceptor: interceptor{effects: actBuffer{masked: p.header.Masked}}}
 	a.interceptor.env = a
-	ports := a.interceptor.wrap(actors.Ports{Log: replayedLog{a}, Disk: nopPort{}, Supervisor: nopPort{}, Membership: nopPort{}, Notify: nopPort{}, Sources: nopSources{}})
+	ports := a.interceptor.wrap(actors.Ports{Log: replayedLog{a}, Disk: nopPort{}, Supervisor: nopPort{}, Membership: nopPort{}, Notify: nopPort{}, Sources: nopSources{}, Archive: nopPort{}})
 	r.ports = map[reflect.Type]any{
 		reflect.TypeFor[actors.Env](): &a.interceptor, reflect.TypeFor[store.Log](): ports.Log, reflect.TypeFor[store.Disk](): ports.Disk,
 		reflect.TypeFor[actors.Supervisor](): ports.Supervisor, reflect.TypeFor[actors.Membership](): ports.Membership,
 		reflect.TypeFor[actors.Notify](): ports.Notify, reflect.TypeFor[actors.Sources](): ports.Sources, reflect.TypeFor[*store.State](): p.state,
+		reflect.TypeFor[actors.Archive](): ports.Archive,
 	}
 	index, actor := r.state()
 	if actor.IsValid() {
@@ -551,4 +552,5 @@ func (nopPort) SetLeased(orrery.Fence, bool)    {}
 func (nopPort) Forget(orrery.Fence)             {}
 func (nopPort) SetTags(map[string]string)       {}
 func (nopPort) Leave()                          {}
+func (nopPort) Write(actors.WriteArchive)       {}
 func (nopPort) Notify(*orrerypb.Notification)   {}

@@ -21,6 +21,8 @@ type Settings struct {
 	Scoped   bool   // some scope is defined
 	Revision uint64 // changes with each write of a named definition; 0: there are none
 
+	Archive *orrerypb.ArchiveState // its location is nil unless there is an archive
+
 	version uint32 // of the state
 	stored  *orrerypb.ClusterConfig
 	readAt  time.Time
@@ -29,7 +31,7 @@ type Settings struct {
 func settingsOf(r *orrerypb.Response, err error) (Settings, error) {
 	s := Settings{
 		Index: r.GetIndex(), Config: wire.ToConfig(r.GetConfig()), SchedulePaused: r.GetPaused(), Scoped: r.GetScoped(), Revision: r.GetRevision(),
-		version: r.GetVersion(), stored: r.GetConfig(), readAt: time.Now(),
+		Archive: r.GetArchive(), version: r.GetVersion(), stored: r.GetConfig(), readAt: time.Now(),
 	}
 	s.WritesPaused = r.GetWritesPaused() || s.CheckUnenforcedPause() != nil
 	return s, err

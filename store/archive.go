@@ -1,0 +1,399 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// While an archive is set, each end of an execution and each audit entry adds a row to an outbox. The leader takes the
+// rows out in files:
+//
+//	row ──Seal──▶ in the sealed file ──Archived──▶ gone
+//	 └──the outbox is full──▶ counted in a gap, which is a row
+//
+// A file's range and name are committed before it is written, and its rows no longer change. So every leader writes the
+// same rows under that name, and a late or repeated write does no harm.
+
+const (
+	// ArchiveFileBytes is the size of the rows that fill a file. Reading or dropping them takes some 20 ms.
+	ArchiveFileBytes = 4 << 20
+
+	// ArchiveOutboxBytes bounds the outbox, which every server holds in memory: about a week of 100,000 runs a day.
+	ArchiveOutboxBytes = 256 << 20
+
+	// maxArchiveError bounds the text of a failure, which is stored with every entry.
+	maxArchiveError = 500
+)
+
+// archiveLimits override the sizes above; 0 does not.
+type archiveLimits struct{ file, outbox int64 }
+
+// LimitArchive replaces [ArchiveFileBytes] and [ArchiveOutboxBytes], so that tests and simulations reach them. All
+// servers must have the same limits.
+func (s *State) LimitArchive(file, outbox int64) { s.archiveLimits = archiveLimits{file, outbox} }
+
+func (s *State) fileBytes() int64   { return cmp.Or(s.archiveLimits.file, ArchiveFileBytes) }
+func (s *State) outboxBytes() int64 { return cmp.Or(s.archiveLimits.outbox, ArchiveOutboxBytes) }
+
+var (
+	rowAt        = fieldOf((*orrerypb.ArchiveRow)(nil), "at_ns")
+	rowAdded     = fieldOf((*orrerypb.ArchiveRow)(nil), "added_ns")
+	rowExecution = fieldOf((*orrerypb.ArchiveRow)(nil), "execution")
+	rowAudit     = fieldOf((*orrerypb.ArchiveRow)(nil), "audit")
+	rowGap       = fieldOf((*orrerypb.ArchiveRow)(nil), "gap")
+	archivedID   = fieldOf((*orrerypb.ExecutionRecord)(nil), "id")
+	archivedUID  = fieldOf((*orrerypb.ExecutionRecord)(nil), "uid")
+)
+
+func (c *transaction) archives() bool { return c.meta.Archive.GetLocation() != nil }
+
+// setArchive sets the archive, or turns it off if to is nil. Rows that wait go to the new location.
+func (c *transaction) setArchive(to *orrerypb.ArchiveLocation) *orrerypb.Answer {
+	switch {
+	case to == nil && !c.archives():
+		return errNoArchive()
+	case to == nil:
+		return c.deleteArchive()
+	case to.Url == "":
+		return refuse(orrery.Invalid, "the archive has no url")
+	case proto.Equal(to, c.meta.Archive.GetLocation()):
+		return unchanged()
+	}
+	a := cmp.Or(c.meta.Archive, &orrerypb.ArchiveState{})
+	c.meta.Archive = a
+	switch {
+	case a.Location == nil && to.Url == a.LastUrl:
+		a.Copy = &orrerypb.HistoryCopy{DroppedAfter: a.Written, DroppedTo: a.LastRow}
+		a.Written = a.LastRow
+	case to.Url != a.LastUrl:
+		if a.Location == nil {
+			a.Written = a.LastRow
+		}
+		a.Copy = &orrerypb.HistoryCopy{}
+		a.Began, a.Sealed, a.Dropped, a.WrittenNs = a.Written, nil, nil, 0
+	}
+	a.Location, a.LastUrl, a.Flush, a.Error, a.FailingNs = to, to.Url, a.LastRow, "", 0
+	return &orrerypb.Answer{Changed: true}
+}
+
+func errNoArchive() *orrerypb.Answer { return refuse(orrery.NotFound, "the cluster has no archive") }
+
+func (c *transaction) deleteArchive() *orrerypb.Answer {
+	a := c.meta.Archive
+	answer := &orrerypb.Answer{Changed: true, Rows: a.Rows}
+	c.dropRows(a.LastRow)
+	turnOff(a)
+	return answer
+}
+
+// turnOff leaves what a later setting of the same url needs, so that it copies only the history that is missing there.
+func turnOff(a *orrerypb.ArchiveState) {
+	if a.Copy.GetDroppedTo() != a.Copy.GetDroppedAfter() {
+		a.Written = min(a.Written, a.Copy.DroppedAfter)
+	}
+	a.Location, a.Sealed, a.Copy, a.Rows, a.Bytes, a.Error, a.FailingNs = nil, nil, nil, 0, 0, "", 0
+}
+
+func (c *transaction) flushArchive() *orrerypb.Answer {
+	if !c.archives() {
+		return errNoArchive()
+	}
+	a := c.meta.Archive
+	a.Flush = a.LastRow
+	return &orrerypb.Answer{Changed: true, Rows: a.Rows}
+}
+
+// archive puts a saved execution into the outbox if it is closed. It replaces the execution's row unless that is
+// sealed: a job that is skipped each second extends one record.
+func (c *transaction) archive(x *execution) {
+	if !c.archives() || !x.closed() {
+		return
+	}
+	def := cmp.Or(c.job(x.Uid).def, x.def)
+	if def != nil && def.Job.History == orrery.NoHistory {
+		return
+	}
+	row := &orrerypb.ArchiveRow{AtNs: x.ClosedNs, Body: &orrerypb.ArchiveRow_Execution{Execution: archivedOf(x)}}
+	if x.ArchiveRow > c.meta.Archive.Sealed.GetLast() {
+		if former, _ := c.t.get(archiveKey(x.ArchiveRow)); peekNumber(peekBytes(former, rowExecution), archivedID) == x.Id {
+			row.Number, row.AddedNs = x.ArchiveRow, int64(peekNumber(former, rowAdded))
+		}
+	}
+	x.ArchiveRow = c.addRow(row)
+}
+
+// archivedOf returns an execution as clients see it: with its values, but without secret ones, and without what its
+// parents have handed to it.
+func archivedOf(x *execution) *orrerypb.ExecutionRecord {
+	isPlain := x.Given == nil && x.Inherited == nil && len(x.Parents)+len(x.Carried)+len(x.SealedResults) == 0 &&
+		!slices.ContainsFunc(x.Slots, func(s *orrerypb.SlotRecord) bool { return s.Handed != nil })
+	values := listedValues(x.def, x.ExecutionRecord)
+	if isPlain && len(values) == 0 {
+		return x.ExecutionRecord
+	}
+	r := proto.CloneOf(x.ExecutionRecord)
+	r.Values, r.SealedResults = values, nil
+	keepNames(r.Given)
+	keepNames(r.Inherited)
+	for _, carried := range r.Carried {
+		keepNames(carried)
+	}
+	for _, p := range r.Parents {
+		p.Output, p.Stdout, p.Sealed = nil, nil, nil
+	}
+	for _, slot := range r.Slots {
+		slot.Handed = nil
+	}
+	return r
+}
+
+// keepNames removes the sealed values, but not their names.
+func keepNames(values *orrerypb.Values) {
+	for name := range values.GetSealed() {
+		values.Sealed[name] = nil
+	}
+}
+
+// archiveAudit puts an audit entry into the outbox, and notes that in the entry.
+func (c *transaction) archiveAudit(entry *orrerypb.AuditRecord) {
+	if !c.archives() {
+		return
+	}
+	entry.ArchiveRow = c.addRow(&orrerypb.ArchiveRow{AtNs: entry.AtNs, Body: &orrerypb.ArchiveRow_Audit{Audit: entry}})
+	if entry.Action == ActionSetArchive || entry.Action == ActionFlushArchive { // they include their own entry
+		c.meta.Archive.Flush = entry.ArchiveRow
+	}
+}
+
+// addRow stores a row, as the last unless it has a number, and returns its number.
+func (c *transaction) addRow(row *orrerypb.ArchiveRow) uint64 {
+	a := c.meta.Archive
+	if row.Number == 0 {
+		a.LastRow++
+		row.Number, row.AddedNs = a.LastRow, c.at
+	}
+	c.putRow(row)
+	for a.Bytes > c.s.outboxBytes() && c.giveWay() {
+	}
+	return row.Number
+}
+
+func (c *transaction) putRow(row *orrerypb.ArchiveRow) {
+	a, key, value := c.meta.Archive, archiveKey(row.Number), encode(row)
+	former, had := c.t.get(key)
+	if !had {
+		a.Rows++
+	}
+	a.Bytes += int64(len(value) - len(former))
+	c.t.put(key, value)
+}
+
+func (c *transaction) dropRow(n uint64) {
+	a, key := c.meta.Archive, archiveKey(n)
+	value, _ := c.t.get(key)
+	a.Rows, a.Bytes = a.Rows-1, a.Bytes-int64(len(value))
+	c.t.del(key)
+}
+
+// dropRows drops the rows up to a number.
+func (c *transaction) dropRows(last uint64) {
+	var numbers []uint64
+	c.t.scan(archiveSpace, "", func(key, _ string) bool {
+		n := lastNumber(key)
+		if n <= last {
+			numbers = append(numbers, n)
+		}
+		return n < last
+	})
+	for _, n := range numbers {
+		c.dropRow(n)
+	}
+}
+
+// giveWay replaces the oldest row that is neither sealed nor a gap by its count in the gap of its day. It reports
+// whether there was one.
+func (c *transaction) giveWay() bool {
+	a := c.meta.Archive
+	var oldest string
+	var n uint64
+	c.t.scan(archiveSpace, archiveKey(max(a.Gap, a.Sealed.GetLast())+1), func(key, value string) bool {
+		oldest, n = value, lastNumber(key)
+		return false
+	})
+	if n == 0 {
+		return false
+	}
+	at := int64(peekNumber(oldest, rowAt))
+	row := load[orrerypb.ArchiveRow](c.t, archiveKey(a.Gap))
+	if row != nil && a.Gap > a.Sealed.GetLast() && dayOf(row.AtNs) == dayOf(at) {
+		c.dropRow(n)
+	} else {
+		a.Gap = n
+		row = &orrerypb.ArchiveRow{Number: n, AddedNs: int64(peekNumber(oldest, rowAdded)), Body: &orrerypb.ArchiveRow_Gap{Gap: &orrerypb.ArchiveGap{}}}
+	}
+	a.Dropped = cmp.Or(a.Dropped, &orrerypb.ArchiveGap{})
+	for _, gap := range []*orrerypb.ArchiveGap{row.GetGap(), a.Dropped} {
+		gap.FromNs, gap.ToNs = min(cmp.Or(gap.FromNs, at), at), max(gap.ToNs, at)
+		if peekBytes(oldest, rowAudit) != "" {
+			gap.AuditEntries++
+		} else {
+			gap.Executions++
+		}
+	}
+	row.AtNs = row.GetGap().FromNs
+	c.putRow(row)
+	return true
+}
+
+// dayOf returns the start of an instant's day in UTC.
+func dayOf(ns int64) int64 { return ns - ((ns%day)+day)%day }
+
+// seal makes a file of the oldest rows, as far as they are of one day.
+func (c *transaction) seal() *orrerypb.Answer {
+	a := c.meta.Archive
+	if a.GetRows() == 0 || a.Sealed != nil && !c.s.knobs["seal-again"] {
+		return unchanged()
+	}
+	var start, size int64
+	file := &orrerypb.ArchiveFile{}
+	c.t.scan(archiveSpace, "", func(key, value string) bool {
+		if of := dayOf(int64(peekNumber(value, rowAt))); file.First == 0 {
+			file.First, start = lastNumber(key), of
+		} else if of != start {
+			return false
+		}
+		file.Last, size = lastNumber(key), size+int64(len(value))
+		return size < c.s.fileBytes()
+	})
+	a.SealedNs = max(a.SealedNs, c.at)
+	file.Name = fmt.Sprintf("runs/%s/%s-%016d.jsonl.gz", time.Unix(0, start).UTC().Format("2006/01/02"), time.Unix(0, a.SealedNs).UTC().Format("20060102T150405Z"), file.First)
+	a.Sealed = file
+	return &orrerypb.Answer{Changed: true}
+}
+
+func (c *transaction) archived(command *orrerypb.Archived) *orrerypb.Answer {
+	a := c.meta.Archive
+	switch {
+	case a.GetSealed() == nil || a.Sealed.Name != command.Name || command.Url != a.Location.Url:
+		return unchanged()
+	case command.Error != "":
+		a.Error = strings.ToValidUTF8(command.Error[:min(len(command.Error), maxArchiveError)], "")
+		a.FailingNs = cmp.Or(a.FailingNs, c.at)
+	default:
+		c.dropRows(a.Sealed.Last)
+		a.Written, a.WrittenNs, a.Sealed, a.Error, a.FailingNs = a.Sealed.Last, c.at, nil, "", 0
+	}
+	return &orrerypb.Answer{Changed: true}
+}
+
+// copyBatch is how many records one CopyHistory examines: some milliseconds' work.
+const copyBatch = 1000
+
+// mayCopy reports whether history remains to be copied, and there is room: it must never make a gap.
+func (s *State) mayCopy() bool {
+	return s.meta.Archive.GetCopy() != nil && s.meta.Archive.Bytes < s.outboxBytes()/2
+}
+
+// copyHistory copies closed executions, and then audit entries, oldest first.
+func (c *transaction) copyHistory() *orrerypb.Answer {
+	if !c.s.mayCopy() {
+		return unchanged()
+	}
+	a := c.meta.Archive
+	space := ifElse(strings.HasPrefix(a.Copy.Next, auditSpace), auditSpace, closedSpace)
+	var keys []string
+	c.t.scan(space, a.Copy.Next, func(key, _ string) bool {
+		keys = append(keys, key)
+		return len(keys) <= copyBatch
+	})
+	done := 0
+	for ; done < min(len(keys), copyBatch) && c.s.mayCopy(); done++ {
+		c.copyRecord(keys[done])
+	}
+	switch a.Flush = a.LastRow; {
+	case done < len(keys):
+		a.Copy.Next = keys[done]
+	case space == closedSpace:
+		a.Copy.Next = auditSpace
+	default:
+		a.Copy = nil
+	}
+	return &orrerypb.Answer{Changed: true}
+}
+
+// copyRecord copies the audit entry at a key, or the execution at a key of their index, unless the archive has it.
+func (c *transaction) copyRecord(key string) {
+	a := c.meta.Archive
+	lacks := func(n uint64) bool { return n <= a.Began || a.Copy.DroppedAfter < n && n <= a.Copy.DroppedTo }
+	if strings.HasPrefix(key, closedSpace) {
+		if x := c.execution(lastNumber(key)); lacks(x.ArchiveRow) {
+			c.save(x)
+			c.archive(x)
+		}
+	} else if entry := load[orrerypb.AuditRecord](c.t, key); lacks(entry.ArchiveRow) {
+		c.archiveAudit(entry)
+		c.t.put(key, encode(entry))
+	}
+}
+
+// keptArchive is the archive of a state that a backup replaces.
+type keptArchive struct {
+	state *orrerypb.ArchiveState // nil: it never had one
+	rows  [][2]string            // keys and values
+}
+
+func (s *State) keptArchive(t *tx) keptArchive {
+	kept := keptArchive{state: s.meta.Archive}
+	t.scan(archiveSpace, "", func(key, value string) bool {
+		kept.rows = append(kept.rows, [2]string{key, value})
+		return true
+	})
+	return kept
+}
+
+// keepArchive replaces the archive of a backup, own, by that of the replaced state. If that never had one, the archive
+// is off: a copy of a cluster must not write to the original's archive until somebody says so.
+func (s *State) keepArchive(own *orrerypb.ArchiveState, kept keptArchive) {
+	if own == nil && kept.state == nil {
+		return
+	}
+	a := proto.CloneOf(cmp.Or(kept.state, own))
+	if kept.state == nil {
+		turnOff(a)
+	}
+	a.LastRow = restoreGap + max(a.LastRow, own.GetLastRow())
+	if a.Location != nil && a.Rows == 0 {
+		a.Written = a.LastRow
+	}
+	s.meta.Archive = a
+	s.kv.update(func(t *tx) {
+		for _, n := range allIDs(t, archiveSpace) {
+			t.del(archiveKey(n))
+		}
+		for _, row := range kept.rows {
+			t.put(row[0], row[1])
+		}
+		t.put(metaKey, encode(s.meta))
+	})
+}
+
+// checkArchive compares the outbox with its counters.
+func (a *checker) checkArchive() {
+	is, rows := a.s.meta.Archive, allIDs(a.t, archiveSpace)
+	a.must(is.GetRows() == uint64(len(rows)) && is.GetBytes() == a.archiveBytes, "the archive counts %d rows of %d bytes, and has %d of %d", is.GetRows(), is.GetBytes(), len(rows), a.archiveBytes)
+	if len(rows) == 0 {
+		a.must(is.GetSealed() == nil, "a file of the archive is sealed without rows")
+		return
+	}
+	a.must(is.GetLocation() != nil, "rows wait although there is no archive")
+	a.must(is.GetWritten() < rows[0] && rows[len(rows)-1] <= is.GetLastRow(), "the archive's rows are not above %d and up to %d", is.GetWritten(), is.GetLastRow())
+	a.must(is.GetSealed() == nil || is.Sealed.First == rows[0], "the sealed file of the archive does not begin with the first row")
+}
