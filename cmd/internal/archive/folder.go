@@ -1,0 +1,247 @@
+package archive
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
+)
+
+// folder is a Bucket in a directory. The directory itself is never created: a missing one is a typo, or a
+// share that is not mounted.
+type folder struct {
+	root  string
+	calls chan struct{} // one for each system call in progress
+}
+
+// maxFolderCalls bounds the threads that a hanging share can hold.
+const maxFolderCalls = 32
+
+func newFolder(root string) *folder { return &folder{root, make(chan struct{}, maxFolderCalls)} }
+
+// interruptibly calls do, but returns when ctx ends, as calls to a network share can block forever. A result
+// that comes too late goes to discard, if that is not nil.
+func interruptibly[T any](ctx context.Context, f *folder, do func() (T, error), discard func(T)) (none T, _ error) {
+	if err := ctx.Err(); err != nil {
+		return none, err
+	}
+	select {
+	case f.calls <- struct{}{}:
+	case <-ctx.Done():
+		return none, ctx.Err()
+	}
+	type result struct {
+		value T
+		err   error
+	}
+	done := make(chan result)
+	go func() {
+		defer func() { <-f.calls }()
+		value, err := do()
+		select {
+		case done <- result{value, err}:
+		case <-ctx.Done():
+			if err == nil && discard != nil {
+				discard(value)
+			}
+		}
+	}()
+	select {
+	case r := <-done:
+		return r.value, r.err
+	case <-ctx.Done():
+		return none, ctx.Err()
+	}
+}
+
+func (f *folder) path(name string) string { return filepath.Join(f.root, filepath.FromSlash(name)) }
+
+// present returns why the directory cannot be used, or nil.
+func (f *folder) present() error {
+	switch info, err := os.Stat(f.root); {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("the folder %s does not exist: create or mount it on every server", f.root)
+	case err != nil:
+		return err
+	case !info.IsDir():
+		return fmt.Errorf("%s is not a folder", f.root)
+	}
+	return nil
+}
+
+// failure leaves out the path of the system call, which may be that of a temporary file.
+func (f *folder) failure(verb, name string, err error) error {
+	if call, ok := errors.AsType[*fs.PathError](err); ok {
+		err = call.Err
+	}
+	return failure(verb, f.path(name), err)
+}
+
+func (f *folder) Put(ctx context.Context, name string, body io.ReadSeeker) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	if _, err := body.Seek(0, io.SeekStart); err != nil {
+		return f.failure("write", name, err)
+	}
+	lent := &lentReader{r: body}
+	defer lent.takeBack()
+	if _, err := interruptibly(ctx, f, func() (any, error) { return nil, f.write(f.path(name), lent) }, nil); err != nil {
+		return f.failure("write", name, err)
+	}
+	return nil
+}
+
+// lentReader keeps an abandoned write from reading a body that its owner uses again.
+type lentReader struct {
+	mu sync.Mutex
+	r  io.Reader
+}
+
+func (l *lentReader) Read(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.r == nil {
+		return 0, fs.ErrClosed
+	}
+	return l.r.Read(p)
+}
+
+func (l *lentReader) takeBack() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.r = nil
+}
+
+// write gives a file its name only once it is durable. The umask decides whether the group may write too.
+func (f *folder) write(path string, body io.Reader) error {
+	if err := f.present(); err != nil {
+		return err
+	}
+	dir := filepath.Dir(path)
+	if err := os.MkdirAll(dir, 0o770); err != nil {
+		return err
+	}
+	temporary := filepath.Join(dir, ".part-"+rand.Text())
+	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o660)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(file, body); err == nil {
+		err = durable.Sync(file)
+	}
+	if err = errors.Join(err, file.Close()); err == nil {
+		err = os.Rename(temporary, path)
+	}
+	if err != nil {
+		_ = os.Remove(temporary) // listings ignore one that stays
+		return err
+	}
+	// Another server may have created any of the folders, and crashed before syncing it.
+	for ; ; dir = filepath.Dir(dir) {
+		if err := durable.SyncFolder(dir); err != nil || len(dir) <= len(f.root) {
+			return err
+		}
+	}
+}
+
+func (f *folder) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := checkName(name); err != nil {
+		return nil, err
+	}
+	file, err := interruptibly(ctx, f, func() (*os.File, error) {
+		file, err := os.Open(f.path(name))
+		if errors.Is(err, fs.ErrNotExist) {
+			if err = f.present(); err == nil {
+				err = missing(f.path(name))
+			}
+		}
+		return file, err
+	}, func(late *os.File) { late.Close() })
+	if err != nil {
+		return nil, f.failure("read", name, err)
+	}
+	return &folderFile{ctx: ctx, folder: f, name: name, file: file}, nil
+}
+
+// folderFile reads into its own buffer, which an abandoned call may still fill.
+type folderFile struct {
+	ctx            context.Context
+	folder         *folder
+	name           string
+	file           *os.File
+	buffer, unread []byte
+}
+
+func (r *folderFile) Read(p []byte) (int, error) {
+	if len(r.unread) == 0 {
+		if r.buffer == nil {
+			r.buffer = make([]byte, 64<<10)
+		}
+		n, err := interruptibly(r.ctx, r.folder, func() (int, error) { return r.file.Read(r.buffer) }, nil)
+		if err == io.EOF {
+			return 0, err
+		} else if err != nil {
+			return 0, r.folder.failure("read", r.name, err)
+		}
+		r.unread = r.buffer[:n]
+	}
+	n := copy(p, r.unread)
+	r.unread = r.unread[n:]
+	return n, nil
+}
+
+func (r *folderFile) Close() error { return r.file.Close() }
+
+func (f *folder) List(ctx context.Context, folder string) ([]Object, error) {
+	if err := checkFolder(folder); err != nil {
+		return nil, err
+	}
+	found, err := interruptibly(ctx, f, func() ([]Object, error) { return f.entries(f.path(folder)) }, nil)
+	if err != nil {
+		return nil, f.failure("list", folder, err)
+	}
+	return sorted(found), nil
+}
+
+func (f *folder) entries(path string) (found []Object, _ error) {
+	dir, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, f.present()
+	} else if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	for len(found) <= MaxListed {
+		infos, err := dir.Readdir(1024)
+		if err == io.EOF {
+			return found, nil
+		} else if err != nil {
+			return nil, err
+		}
+		for _, info := range infos {
+			switch {
+			case strings.HasPrefix(info.Name(), "."):
+			case info.IsDir():
+				found = append(found, Object{Name: info.Name() + "/"})
+			default:
+				found = append(found, Object{info.Name(), info.Size()})
+			}
+		}
+	}
+	return nil, errTooMany
+}
+
+func sorted(all []Object) []Object {
+	slices.SortFunc(all, func(a, b Object) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}

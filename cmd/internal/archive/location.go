@@ -1,0 +1,107 @@
+package archive
+
+import (
+	"net/url"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/orrery-scheduler/orrery/internal/check"
+)
+
+// Location says where an archive is. It holds no credentials.
+type Location struct {
+	URL      string // s3://BUCKET, s3://BUCKET/PREFIX or file:///FOLDER
+	Endpoint string // S3 only: http(s)://HOST[:PORT]; "" means Amazon S3
+	Region   string // S3 only; "" means AWS_REGION, or else what the server says
+}
+
+// Validate returns an error with code Invalid about the field url, endpoint or region. It reaches nothing.
+func (l Location) Validate() error {
+	_, err := l.parse()
+	return err
+}
+
+// place is a parsed Location: a folder, or all the rest.
+type place struct {
+	folder string
+
+	bucket, prefix string // prefix is "" or ends in a slash
+	host, region   string
+	secure         bool
+}
+
+// maxAddress leaves half of the 1024 bytes of an S3 key for our own names.
+const maxAddress = 512
+
+var regionPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{0,64}$`)
+
+func (l Location) parse() (place, error) {
+	const expected = "expected s3://BUCKET/PREFIX or file:///FOLDER"
+	if l.URL == "" {
+		return place{}, check.Missingf("url", "missing: "+expected)
+	}
+	u, err := parseAddress("url", l.URL, expected)
+	switch {
+	case err != nil:
+		return place{}, err
+	case u.Scheme == "s3":
+		return l.parseS3(u)
+	case u.Scheme != "file":
+		return place{}, check.Entryf("url", l.URL, expected)
+	case u.Host != "" || !path.IsAbs(u.Path):
+		return place{}, check.Entryf("url", l.URL, "expected three slashes and an absolute path, as in file:///mnt/orrery")
+	case l.Endpoint != "":
+		return place{}, check.Fieldf("endpoint", "a folder has none: leave it out, or use an s3:// address")
+	case l.Region != "":
+		return place{}, check.Fieldf("region", "a folder has none: leave it out, or use an s3:// address")
+	}
+	return place{folder: path.Clean(u.Path)}, nil
+}
+
+func (l Location) parseS3(u *url.URL) (place, error) {
+	p := place{bucket: u.Host, host: "s3.amazonaws.com", region: l.Region, secure: true}
+	if s3utils.CheckValidBucketName(p.bucket) != nil || u.Port() != "" {
+		return p, check.Entryf("url", l.URL, "invalid bucket name: expected 3 to 63 letters, digits, dots and hyphens; the server's address is the endpoint")
+	}
+	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
+		if checkName(prefix) != nil {
+			return p, check.Entryf("url", l.URL, "invalid prefix: no part of it may be empty or begin with a dot")
+		}
+		p.prefix = prefix + "/"
+	}
+	if !regionPattern.MatchString(l.Region) {
+		return p, check.Entryf("region", l.Region, "expected a name such as eu-central-1")
+	}
+	if l.Endpoint == "" {
+		return p, nil
+	}
+	const expected = "expected https://HOST or http://HOST:PORT, without a path"
+	e, err := parseAddress("endpoint", l.Endpoint, expected)
+	switch {
+	case err != nil:
+		return p, err
+	case e.Scheme != "http" && e.Scheme != "https", e.Hostname() == "", strings.Trim(e.Path, "/") != "":
+		return p, check.Entryf("endpoint", l.Endpoint, expected)
+	}
+	p.host, p.secure = e.Host, e.Scheme == "https"
+	return p, nil
+}
+
+// parseAddress never repeats an address that may hold a password.
+func parseAddress(field, text, expected string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	switch {
+	case len(text) > maxAddress:
+		return nil, check.Fieldf(field, "%d bytes long: expected at most %d", len(text), maxAddress)
+	case strings.Contains(text, "@") && (err != nil || u.User != nil || u.Opaque != ""):
+		return nil, check.Fieldf(field, "must not hold credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY on each server")
+	case strings.ContainsAny(text, "?#"):
+		return nil, check.Fieldf(field, "must not have a query or a fragment: %s", expected)
+	case err != nil:
+		return nil, check.Entryf(field, text, "%s", expected)
+	}
+	return u, nil
+}

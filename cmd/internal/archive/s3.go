@@ -1,0 +1,160 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"crypto/md5"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/check"
+)
+
+// s3 is a Bucket on an S3-compatible server. It uses only what they all have: single PUTs with checksums
+// that are computed beforehand, GETs and listings.
+type s3 struct {
+	place
+	client *minio.Core
+}
+
+// s3Tries gets over a dropped connection or a 503. Callers retry for longer.
+const s3Tries = 3
+
+func newS3(p place, n network.Network) (Bucket, error) {
+	transport := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return n.Dial(ctx, address) },
+		TLSHandshakeTimeout: 10 * time.Second,
+		IdleConnTimeout:     30 * time.Second, // nothing else closes them
+		MaxIdleConnsPerHost: 16,
+		DisableCompression:  true, // objects are read as they were written
+	}
+	client, err := minio.NewCore(p.host, &minio.Options{
+		Creds:      credentials.New(newCredentialChain(transport)),
+		Secure:     p.secure,
+		Transport:  transport,
+		Region:     cmp.Or(p.region, os.Getenv("AWS_REGION")),
+		MaxRetries: s3Tries,
+	})
+	if err != nil {
+		return nil, check.Entryf("endpoint", p.host, "%v", err)
+	}
+	return &s3{p, client}, nil
+}
+
+func (s *s3) address(name string) string { return "s3://" + s.bucket + "/" + s.prefix + name }
+
+func (s *s3) Put(ctx context.Context, name string, body io.ReadSeeker) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	short, long := md5.New(), sha256.New() // buckets with object lock demand the first, and the signature covers the second
+	var size int64
+	_, err := body.Seek(0, io.SeekStart)
+	if err == nil {
+		size, err = io.Copy(io.MultiWriter(short, long), body)
+	}
+	if err == nil {
+		_, err = body.Seek(0, io.SeekStart)
+	}
+	if err == nil {
+		// The library closes a body that can be closed. DisableContentSha256 only turns off its signing of chunks.
+		_, err = s.client.PutObject(ctx, s.bucket, s.prefix+name, struct{ io.ReadSeeker }{body}, size,
+			base64.StdEncoding.EncodeToString(short.Sum(nil)), hex.EncodeToString(long.Sum(nil)),
+			minio.PutObjectOptions{DisableContentSha256: true})
+	}
+	if err != nil {
+		return s.failure("write", name, err)
+	}
+	return nil
+}
+
+func (s *s3) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := checkName(name); err != nil {
+		return nil, err
+	}
+	body, _, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
+	switch {
+	case minio.ToErrorResponse(err).Code == minio.NoSuchKey:
+		return nil, missing(s.address(name))
+	case err != nil:
+		return nil, s.failure("read", name, err)
+	}
+	return s3Body{body, s, name}, nil
+}
+
+// s3Body marks errors of the connection, so that readers do not take them for damage.
+type s3Body struct {
+	io.ReadCloser
+	s3   *s3
+	name string
+}
+
+func (b s3Body) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if err != nil && err != io.EOF {
+		err = b.s3.failure("read", b.name, err)
+	}
+	return n, err
+}
+
+func (s *s3) List(ctx context.Context, folder string) (found []Object, _ error) {
+	if err := checkFolder(folder); err != nil {
+		return nil, err
+	}
+	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + folder}) {
+		switch name := strings.TrimPrefix(o.Key, s.prefix+folder); {
+		case o.Err != nil:
+			return nil, s.failure("list", folder, o.Err)
+		case len(found) == MaxListed:
+			return nil, s.failure("list", folder, errTooMany)
+		case name != "" && name[0] != '.':
+			found = append(found, Object{name, o.Size})
+		}
+	}
+	if err := ctx.Err(); err != nil { // the library ends the listing silently
+		return nil, s.failure("list", folder, err)
+	}
+	return sorted(found), nil
+}
+
+// s3Advice says what to do about the codes that a wrong set-up causes.
+var s3Advice = map[string]string{
+	"NoSuchBucket":                 "the bucket does not exist: create it, or check its name and the endpoint",
+	"AccessDenied":                 "access denied: the credentials need s3:PutObject, s3:GetObject and s3:ListBucket",
+	"InvalidAccessKeyId":           "the server does not know the access key: check AWS_ACCESS_KEY_ID and the endpoint",
+	"SignatureDoesNotMatch":        "the signature does not match: check AWS_SECRET_ACCESS_KEY and the region",
+	"AuthorizationHeaderMalformed": "the signature is refused: check the region",
+	"RequestTimeTooSkewed":         "this machine's clock differs too much from the server's",
+	"QuotaExceeded":                "the bucket is full",
+	"InvalidObjectState":           "the object is in cold storage: restore it first",
+}
+
+func (s *s3) failure(verb, name string, err error) error {
+	if call, ok := errors.AsType[*url.Error](err); ok {
+		err = fmt.Errorf("%s: %w", s.host, call.Err)
+	}
+	switch answer := minio.ToErrorResponse(err); {
+	case s3Advice[answer.Code] != "":
+		return orrery.Errorf(orrery.Unavailable, "%s %s: %s (%s)", verb, s.address(name), s3Advice[answer.Code], answer.Code)
+	case answer.StatusCode != 0: // perhaps a web page
+		return orrery.Errorf(orrery.Unavailable, "%s %s: %s answers %d %s: %.200q", verb, s.address(name), s.host,
+			answer.StatusCode, http.StatusText(answer.StatusCode), cmp.Or(answer.Message, answer.Code))
+	}
+	return failure(verb, s.address(name), err)
+}
