@@ -89,6 +89,9 @@ func (c *transaction) newJob(name string) *job {
 	if c.raisedTo(versionClearHistory) {
 		j.CountsSinceNs = c.at
 	}
+	if c.raisedTo(versionKeptByAge) {
+		j.Cut = new(orrerypb.HistoryCut)
+	}
 	j.SkipsApart = c.raisedTo(versionSkips)
 	c.jobs[j.Uid] = j
 	c.t.put(nameKey(name), number(j.Uid))

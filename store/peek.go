@@ -61,6 +61,11 @@ var (
 	slotN            = fieldOf((*orrerypb.SlotRecord)(nil), "n")
 	slotAttempts     = fieldOf((*orrerypb.SlotRecord)(nil), "attempts")
 	attemptMember    = fieldOf((*orrerypb.AttemptRecord)(nil), "member")
+
+	executionDate           = fieldOf((*orrerypb.ExecutionRecord)(nil), "date")
+	executionBooking        = fieldOf((*orrerypb.ExecutionRecord)(nil), "booking")
+	executionRepairsBooking = fieldOf((*orrerypb.ExecutionRecord)(nil), "repairs_booking")
+	executionAuthor         = fieldOf((*orrerypb.ExecutionRecord)(nil), "author")
 )
 
 func fieldOf(m proto.Message, name protoreflect.Name) protowire.Number {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -61,6 +62,9 @@ func (q query) execution(id uint64, r *orrerypb.Response) error {
 // executions lists the executions of one or all jobs, including deleted ones, which may still
 // run. The index is ordered by id.
 func (q query) executions(req *orrerypb.ListExecutionsRequest, r *orrerypb.Response) error {
+	if req.Completeness {
+		r.CompleteSinceNs = q.completeSince(req)
+	}
 	if req.Looks > 0 {
 		return q.recent(req, r)
 	}
@@ -276,6 +280,19 @@ func recentConditions(req *orrerypb.ListExecutionsRequest) (keep []func(*lazyExe
 	if len(req.Reasons) > 0 {
 		keep = append(keep, func(x *lazyExecution) bool {
 			return slices.Contains(req.Reasons, peekBytes(x.stored(), executionReason))
+		})
+	}
+	if req.Date != 0 {
+		keep = append(keep, func(x *lazyExecution) bool { return int32(x.number(executionDate)) == req.Date })
+	}
+	if req.Booking != "" {
+		keep = append(keep, func(x *lazyExecution) bool {
+			return cmp.Or(peekBytes(x.stored(), executionBooking), peekBytes(x.stored(), executionRepairsBooking)) == req.Booking
+		})
+	}
+	if req.By != "" {
+		keep = append(keep, func(x *lazyExecution) bool {
+			return strings.EqualFold(peekBytes(peekBytes(x.stored(), executionAuthor), authorWho), req.By)
 		})
 	}
 	if req.Member != "" {

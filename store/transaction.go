@@ -200,6 +200,7 @@ func (c *transaction) setShare(x *execution, to share) {
 // drop removes a closed execution from the history.
 func (c *transaction) drop(x *execution) {
 	j := c.job(x.Uid)
+	c.noteCut(j, x)
 	if j.LastFailure == x.Id {
 		j.LastFailure = 0
 	}

@@ -122,6 +122,7 @@ const (
 	versionReach         = 7 // commands leave alone what belongs to scopes in which their author lacks the role
 	versionQuotas        = 7 // scopes have quotas; resources can belong to a scope
 	versionReservedUsers = 7 // the scopes of a new cluster keep other jobs off their users
+	versionKeptByAge     = 7 // jobs without a history keep 100 runs, and failures, misses and repairs by age; cuts are recorded
 	versionGate          = 7 // pauses hold starts; waiting executions follow edits; a date is open while runs are due for it
 )
 
@@ -434,6 +435,9 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	}
 	if former < versionSources && c.raisedTo(versionSources) {
 		c.renewWatches()
+	}
+	if former < versionKeptByAge && c.raisedTo(versionKeptByAge) {
+		c.migrateCut()
 	}
 	if former < versionEnds && c.keepsExpired() {
 		c.migrateExpiries()

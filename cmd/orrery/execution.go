@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -51,7 +52,7 @@ var executionStates = enumOf[api.Execution]("State")
 type executionList struct {
 	output  outputFlags
 	query   client.ExecutionQuery
-	since   time.Duration // 0: no limit
+	created period
 	skipped bool
 }
 
@@ -65,21 +66,31 @@ func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
 	f.StringVar(&l.query.Reason, "reason", "", "filter by the reason they ended or were skipped, comma-separated, such as exit,deadline")
 	f.StringVar(&l.query.Cause, "cause", "", "filter by cause, comma-separated: "+strings.Join(enumOf[api.Execution]("Cause"), ", "))
 	f.StringVar(&l.query.Search, "search", "", "filter by text in a parameter (as name=value), the key of the booking, or who started them; ignores case")
-	sinceFlag(f, &l.since, "show only executions created")
+	f.StringVar(&l.query.Date, "date", "", "filter by the date that they run for, such as 2027-01-31")
+	f.StringVar(&l.query.Key, "key", "", "filter by the key of their booking")
+	f.StringVar(&l.query.By, "by", "", "filter by the person or token that started, booked, retried or marked them")
+	l.query.Params = addValuesFlag(cmd, "filter by the value of a parameter that is not secret")
+	l.created.addFlags(f, "show only executions created")
 }
 
-// currentQuery returns the query with its start relative to the current time.
+// currentQuery returns the query with its period relative to the current time.
 func (l *executionList) currentQuery() client.ExecutionQuery {
 	q := l.query
-	if l.since > 0 {
-		q.From = time.Now().Add(-l.since)
-	}
+	q.From, q.To = l.created.bounds(time.Now())
 	return q
 }
 
 func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
+	if err := l.created.check(); err != nil {
+		return err
+	}
 	l.query.NoSkips = !l.skipped && l.query.State == "" && l.query.Reason == ""
-	err := show(cmd, l.output, func(ctx context.Context) ([]api.Execution, error) { return c.Executions(ctx, l.currentQuery()) }, executionTable)
+	var list api.ExecutionList
+	l.output.after = func() { printOmissions(cmd.ErrOrStderr(), list) }
+	err := show(cmd, l.output, func(ctx context.Context) (_ []api.Execution, err error) {
+		list, err = c.ListExecutions(ctx, l.currentQuery())
+		return list.Executions, err
+	}, executionTable)
 	if err != nil || !l.query.NoSkips || l.output.format != "table" || l.output.watch {
 		return err
 	}
@@ -91,6 +102,21 @@ func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 		fmt.Fprintf(cmd.ErrOrStderr(), "not shown: %s (see --skipped)\n", printer.Plural(n, "skip record"))
 	}
 	return nil
+}
+
+// printOmissions says why a list may lack executions that match.
+func printOmissions(w io.Writer, list api.ExecutionList) {
+	if list.More != 0 {
+		fmt.Fprintln(w, "not shown: older executions, if any match (see --limit)")
+	}
+	if list.CutShort() {
+		fmt.Fprintln(w, describeCut(list.CompleteSince))
+	}
+}
+
+// describeCut warns that the history is only complete since a time.
+func describeCut(since time.Time) string {
+	return "warning: the history is complete only since " + printer.Time(since.Add(time.Second-1)) + "; some earlier executions are no longer kept"
 }
 
 // maxSkipsCounted limits how many hidden skip records are counted.

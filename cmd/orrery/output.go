@@ -25,6 +25,7 @@ type outputFlags struct {
 	format string
 	watch  bool
 	every  time.Duration
+	after  func() // prints notes after each result; may be nil
 }
 
 // addFlags adds --output, and also --watch if the result can change.
@@ -56,8 +57,14 @@ func show[T any](cmd *cobra.Command, s outputFlags, fetch func(context.Context) 
 		if err != nil {
 			return err
 		}
-		if err := writeAs(cmd.OutOrStdout(), s.format, value, tabulate); err != nil || !s.watch {
+		if err := writeAs(cmd.OutOrStdout(), s.format, value, tabulate); err != nil {
 			return err
+		}
+		if s.after != nil {
+			s.after()
+		}
+		if !s.watch {
+			return nil
 		}
 		select {
 		case <-cmd.Context().Done():

@@ -7081,6 +7081,8 @@ type StateMeta struct {
 	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"`   // version 7: the release with version 6 created the cluster
 	SharesUsers       bool                   `protobuf:"varint,100,opt,name=shares_users,json=sharesUsers,proto3" json:"shares_users,omitempty"` // version 7: an earlier release created the cluster, so its scopes do not reserve their users
 	Archive           *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                             // version 7; absent: there never was one
+	Cut               *HistoryCut            `protobuf:"bytes,150,opt,name=cut,proto3" json:"cut,omitempty"`                                     // version 7: of all jobs
+	UnownedCut        *HistoryCut            `protobuf:"bytes,151,opt,name=unowned_cut,json=unownedCut,proto3" json:"unowned_cut,omitempty"`     // version 7: of jobs that were deleted or had left the scope, and of earlier versions
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -7332,6 +7334,20 @@ func (x *StateMeta) GetArchive() *ArchiveState {
 	return nil
 }
 
+func (x *StateMeta) GetCut() *HistoryCut {
+	if x != nil {
+		return x.Cut
+	}
+	return nil
+}
+
+func (x *StateMeta) GetUnownedCut() *HistoryCut {
+	if x != nil {
+		return x.UnownedCut
+	}
+	return nil
+}
+
 // JobRecord is one version of a job; it never changes.
 type JobRecord struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -7540,6 +7556,9 @@ type JobState struct {
 	Acknowledgement  *Acknowledgement       `protobuf:"bytes,91,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"`                              // version 7; absent: none
 	FailurePause     string                 `protobuf:"bytes,100,opt,name=failure_pause,json=failurePause,proto3" json:"failure_pause,omitempty"`               // version 7, with paused_after: the name of that pause, unless it is the usual one
 	Moved            bool                   `protobuf:"varint,101,opt,name=moved,proto3" json:"moved,omitempty"`                                                // version 7: it has left a defined scope, which may still have executions of it
+	Cut              *HistoryCut            `protobuf:"bytes,150,opt,name=cut,proto3" json:"cut,omitempty"`                                                     // version 7, as are the following; absent: it was created earlier, and has lost nothing since
+	RunsAside        uint64                 `protobuf:"varint,151,opt,name=runs_aside,json=runsAside,proto3" json:"runs_aside,omitempty"`                       // of kept, the runs that are set aside
+	SkipsAside       uint64                 `protobuf:"varint,152,opt,name=skips_aside,json=skipsAside,proto3" json:"skips_aside,omitempty"`                    // likewise, of skips_kept
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -8020,6 +8039,27 @@ func (x *JobState) GetMoved() bool {
 		return x.Moved
 	}
 	return false
+}
+
+func (x *JobState) GetCut() *HistoryCut {
+	if x != nil {
+		return x.Cut
+	}
+	return nil
+}
+
+func (x *JobState) GetRunsAside() uint64 {
+	if x != nil {
+		return x.RunsAside
+	}
+	return 0
+}
+
+func (x *JobState) GetSkipsAside() uint64 {
+	if x != nil {
+		return x.SkipsAside
+	}
+	return 0
 }
 
 // FiredSpan is the times from_ns, from_ns + step_ns, and so on up to to_ns.
@@ -8707,6 +8747,7 @@ type ExecutionRecord struct {
 	Values         []*Value               `protobuf:"bytes,95,rep,name=values,proto3" json:"values,omitempty"`                                                                                                              // not stored: only in a list that asks for them
 	UnderQuota     bool                   `protobuf:"varint,110,opt,name=under_quota,json=underQuota,proto3" json:"under_quota,omitempty"`                                                                                  // version 7: its scope has a quota of runs, which it uses like a resource
 	ArchiveRow     uint64                 `protobuf:"varint,170,opt,name=archive_row,json=archiveRow,proto3" json:"archive_row,omitempty"`                                                                                  // version 7: the number of its latest ArchiveRow; 0: none
+	Aside          bool                   `protobuf:"varint,150,opt,name=aside,proto3" json:"aside,omitempty"`                                                                                                              // version 7: it is not among the latest of its job, and is kept by age
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -9194,6 +9235,13 @@ func (x *ExecutionRecord) GetArchiveRow() uint64 {
 		return x.ArchiveRow
 	}
 	return 0
+}
+
+func (x *ExecutionRecord) GetAside() bool {
+	if x != nil {
+		return x.Aside
+	}
+	return false
 }
 
 // Watch is how long an execution may run before it is reported as slow.
@@ -15968,6 +16016,67 @@ func (x *ChainRequest) GetLimit() uint64 {
 	return 0
 }
 
+// HistoryCut says from which creation time on a history has all executions of each kind; 0: it has lost none.
+type HistoryCut struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	NotableNs     int64                  `protobuf:"varint,1,opt,name=notable_ns,json=notableNs,proto3" json:"notable_ns,omitempty"` // failures, misses and repairs
+	RunsNs        int64                  `protobuf:"varint,2,opt,name=runs_ns,json=runsNs,proto3" json:"runs_ns,omitempty"`          // other runs
+	SkipsNs       int64                  `protobuf:"varint,3,opt,name=skips_ns,json=skipsNs,proto3" json:"skips_ns,omitempty"`       // other skips
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryCut) Reset() {
+	*x = HistoryCut{}
+	mi := &file_orrery_proto_msgTypes[164]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryCut) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryCut) ProtoMessage() {}
+
+func (x *HistoryCut) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[164]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
+func (*HistoryCut) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{164}
+}
+
+func (x *HistoryCut) GetNotableNs() int64 {
+	if x != nil {
+		return x.NotableNs
+	}
+	return 0
+}
+
+func (x *HistoryCut) GetRunsNs() int64 {
+	if x != nil {
+		return x.RunsNs
+	}
+	return 0
+}
+
+func (x *HistoryCut) GetSkipsNs() int64 {
+	if x != nil {
+		return x.SkipsNs
+	}
+	return 0
+}
+
 type ListExecutionsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
@@ -15988,13 +16097,17 @@ type ListExecutionsRequest struct {
 	Member        string                 `protobuf:"bytes,16,opt,name=member,proto3" json:"member,omitempty"`               // an attempt was assigned to this member
 	Reasons       []string               `protobuf:"bytes,17,rep,name=reasons,proto3" json:"reasons,omitempty"`             // any of these reasons; none: all
 	Values        bool                   `protobuf:"varint,18,opt,name=values,proto3" json:"values,omitempty"`              // each execution has its values; older releases ignore this
+	Date          int32                  `protobuf:"varint,150,opt,name=date,proto3" json:"date,omitempty"`                 // that it runs for; 0: any. Older releases ignore this and the following
+	Booking       string                 `protobuf:"bytes,151,opt,name=booking,proto3" json:"booking,omitempty"`            // the key of its booking, or of the one that it repairs
+	By            string                 `protobuf:"bytes,152,opt,name=by,proto3" json:"by,omitempty"`                      // the name of its author, ignoring case
+	Completeness  bool                   `protobuf:"varint,153,opt,name=completeness,proto3" json:"completeness,omitempty"` // the response has complete_since_ns
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16006,7 +16119,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16019,7 +16132,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -16148,6 +16261,34 @@ func (x *ListExecutionsRequest) GetValues() bool {
 	return false
 }
 
+func (x *ListExecutionsRequest) GetDate() int32 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *ListExecutionsRequest) GetBooking() string {
+	if x != nil {
+		return x.Booking
+	}
+	return ""
+}
+
+func (x *ListExecutionsRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *ListExecutionsRequest) GetCompleteness() bool {
+	if x != nil {
+		return x.Completeness
+	}
+	return false
+}
+
 type ListSecretsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
@@ -16159,7 +16300,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16171,7 +16312,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16184,7 +16325,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -16222,7 +16363,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16234,7 +16375,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16247,7 +16388,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -16308,7 +16449,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16320,7 +16461,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16333,7 +16474,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *BookRequest) GetName() string {
@@ -16441,7 +16582,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16453,7 +16594,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16466,7 +16607,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *PingRequest) GetName() string {
@@ -16586,7 +16727,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16598,7 +16739,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16611,7 +16752,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -16696,7 +16837,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16708,7 +16849,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16721,7 +16862,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -16762,7 +16903,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16774,7 +16915,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16787,7 +16928,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -16856,7 +16997,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16868,7 +17009,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16881,7 +17022,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -16899,49 +17040,50 @@ func (x *GetExecutionRequest) GetId() uint64 {
 }
 
 type Response struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Answer        *Answer                `protobuf:"bytes,1,opt,name=answer,proto3" json:"answer,omitempty"`
-	Jobs          []*JobView             `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	Executions    []*ExecutionRecord     `protobuf:"bytes,3,rep,name=executions,proto3" json:"executions,omitempty"`
-	Total         uint64                 `protobuf:"varint,4,opt,name=total,proto3" json:"total,omitempty"` // of the filtered list, before paging
-	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"` // applied when it was read
-	Leader        string                 `protobuf:"bytes,6,opt,name=leader,proto3" json:"leader,omitempty"`
-	Paused        bool                   `protobuf:"varint,7,opt,name=paused,proto3" json:"paused,omitempty"`
-	Config        *ClusterConfig         `protobuf:"bytes,8,opt,name=config,proto3" json:"config,omitempty"`
-	Days          []*DayCount            `protobuf:"bytes,9,rep,name=days,proto3" json:"days,omitempty"`                                       // stats: oldest first; a day on which none ended is left out
-	WritesPaused  bool                   `protobuf:"varint,10,opt,name=writes_paused,json=writesPaused,proto3" json:"writes_paused,omitempty"` // with status
-	Secrets       []*SecretView          `protobuf:"bytes,11,rep,name=secrets,proto3" json:"secrets,omitempty"`
-	Audit         []*AuditRecord         `protobuf:"bytes,12,rep,name=audit,proto3" json:"audit,omitempty"`
-	Version       uint32                 `protobuf:"varint,13,opt,name=version,proto3" json:"version,omitempty"`             // with status: of Apply, that the state was raised to
-	Notifications uint64                 `protobuf:"varint,14,opt,name=notifications,proto3" json:"notifications,omitempty"` // with status: waiting to be delivered, or to be marked as delivered
-	More          uint64                 `protobuf:"varint,15,opt,name=more,proto3" json:"more,omitempty"`                   // executions with looks: the value of before for the next request; 0: there are no more
-	Runs          []*JobRuns             `protobuf:"bytes,16,rep,name=runs,proto3" json:"runs,omitempty"`                    // in the order of the request
-	Count         *Count                 `protobuf:"bytes,17,opt,name=count,proto3" json:"count,omitempty"`
-	Cut           bool                   `protobuf:"varint,18,opt,name=cut,proto3" json:"cut,omitempty"` // chain: there are more jobs than were asked for; list_named, list_bookings: more follow
-	Named         []*NamedView           `protobuf:"bytes,19,rep,name=named,proto3" json:"named,omitempty"`
-	Revision      uint64                 `protobuf:"varint,20,opt,name=revision,proto3" json:"revision,omitempty"` // with status and list_named: as in StateMeta
-	Backfills     []*BackfillRecord      `protobuf:"bytes,24,rep,name=backfills,proto3" json:"backfills,omitempty"`
-	Forecasts     []*Forecast            `protobuf:"bytes,25,rep,name=forecasts,proto3" json:"forecasts,omitempty"`
-	Bookings      []*Booking             `protobuf:"bytes,26,rep,name=bookings,proto3" json:"bookings,omitempty"`
-	Resources     []*ResourceUse         `protobuf:"bytes,27,rep,name=resources,proto3" json:"resources,omitempty"`                         // in the order of the request
-	Values        []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"`                               // get_execution
-	Tokens        []*TokenRecord         `protobuf:"bytes,35,rep,name=tokens,proto3" json:"tokens,omitempty"`                               // without hashes
-	Grants        []*Grant               `protobuf:"bytes,36,rep,name=grants,proto3" json:"grants,omitempty"`                               // identify: the highest role in each scope, by scope
-	Scoped        bool                   `protobuf:"varint,37,opt,name=scoped,proto3" json:"scoped,omitempty"`                              // with status and identify: a scope is defined, so nobody is anonymous
-	Objections    []*Objection           `protobuf:"bytes,130,rep,name=objections,proto3" json:"objections,omitempty"`                      // trial
-	Dropped       []*DroppedWrite        `protobuf:"bytes,90,rep,name=dropped,proto3" json:"dropped,omitempty"`                             // with status, on request: by job
-	Concerns      []*Concern             `protobuf:"bytes,91,rep,name=concerns,proto3" json:"concerns,omitempty"`                           // attention, in no order; cut says that there are more
-	Quotas        []*Fill                `protobuf:"bytes,110,rep,name=quotas,proto3" json:"quotas,omitempty"`                              // with status, on request: of the reader's scopes, by scope
-	Full          []*Fill                `protobuf:"bytes,111,rep,name=full,proto3" json:"full,omitempty"`                                  // likewise: the shared tables that are full, or in which a scope has used its share
-	Archive       *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                            // with status and list_archive_rows; absent: there never was one
-	ArchiveRows   []*ArchiveRow          `protobuf:"bytes,171,rep,name=archive_rows,json=archiveRows,proto3" json:"archive_rows,omitempty"` // list_archive_rows, the latest first; more is the next value of before
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Answer          *Answer                `protobuf:"bytes,1,opt,name=answer,proto3" json:"answer,omitempty"`
+	Jobs            []*JobView             `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	Executions      []*ExecutionRecord     `protobuf:"bytes,3,rep,name=executions,proto3" json:"executions,omitempty"`
+	Total           uint64                 `protobuf:"varint,4,opt,name=total,proto3" json:"total,omitempty"` // of the filtered list, before paging
+	Index           uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"` // applied when it was read
+	Leader          string                 `protobuf:"bytes,6,opt,name=leader,proto3" json:"leader,omitempty"`
+	Paused          bool                   `protobuf:"varint,7,opt,name=paused,proto3" json:"paused,omitempty"`
+	Config          *ClusterConfig         `protobuf:"bytes,8,opt,name=config,proto3" json:"config,omitempty"`
+	Days            []*DayCount            `protobuf:"bytes,9,rep,name=days,proto3" json:"days,omitempty"`                                       // stats: oldest first; a day on which none ended is left out
+	WritesPaused    bool                   `protobuf:"varint,10,opt,name=writes_paused,json=writesPaused,proto3" json:"writes_paused,omitempty"` // with status
+	Secrets         []*SecretView          `protobuf:"bytes,11,rep,name=secrets,proto3" json:"secrets,omitempty"`
+	Audit           []*AuditRecord         `protobuf:"bytes,12,rep,name=audit,proto3" json:"audit,omitempty"`
+	Version         uint32                 `protobuf:"varint,13,opt,name=version,proto3" json:"version,omitempty"`             // with status: of Apply, that the state was raised to
+	Notifications   uint64                 `protobuf:"varint,14,opt,name=notifications,proto3" json:"notifications,omitempty"` // with status: waiting to be delivered, or to be marked as delivered
+	More            uint64                 `protobuf:"varint,15,opt,name=more,proto3" json:"more,omitempty"`                   // executions with looks: the value of before for the next request; 0: there are no more
+	Runs            []*JobRuns             `protobuf:"bytes,16,rep,name=runs,proto3" json:"runs,omitempty"`                    // in the order of the request
+	Count           *Count                 `protobuf:"bytes,17,opt,name=count,proto3" json:"count,omitempty"`
+	Cut             bool                   `protobuf:"varint,18,opt,name=cut,proto3" json:"cut,omitempty"` // chain: there are more jobs than were asked for; list_named, list_bookings: more follow
+	Named           []*NamedView           `protobuf:"bytes,19,rep,name=named,proto3" json:"named,omitempty"`
+	Revision        uint64                 `protobuf:"varint,20,opt,name=revision,proto3" json:"revision,omitempty"` // with status and list_named: as in StateMeta
+	Backfills       []*BackfillRecord      `protobuf:"bytes,24,rep,name=backfills,proto3" json:"backfills,omitempty"`
+	Forecasts       []*Forecast            `protobuf:"bytes,25,rep,name=forecasts,proto3" json:"forecasts,omitempty"`
+	Bookings        []*Booking             `protobuf:"bytes,26,rep,name=bookings,proto3" json:"bookings,omitempty"`
+	Resources       []*ResourceUse         `protobuf:"bytes,27,rep,name=resources,proto3" json:"resources,omitempty"`                                        // in the order of the request
+	Values          []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"`                                              // get_execution
+	Tokens          []*TokenRecord         `protobuf:"bytes,35,rep,name=tokens,proto3" json:"tokens,omitempty"`                                              // without hashes
+	Grants          []*Grant               `protobuf:"bytes,36,rep,name=grants,proto3" json:"grants,omitempty"`                                              // identify: the highest role in each scope, by scope
+	Scoped          bool                   `protobuf:"varint,37,opt,name=scoped,proto3" json:"scoped,omitempty"`                                             // with status and identify: a scope is defined, so nobody is anonymous
+	Objections      []*Objection           `protobuf:"bytes,130,rep,name=objections,proto3" json:"objections,omitempty"`                                     // trial
+	Dropped         []*DroppedWrite        `protobuf:"bytes,90,rep,name=dropped,proto3" json:"dropped,omitempty"`                                            // with status, on request: by job
+	Concerns        []*Concern             `protobuf:"bytes,91,rep,name=concerns,proto3" json:"concerns,omitempty"`                                          // attention, in no order; cut says that there are more
+	Quotas          []*Fill                `protobuf:"bytes,110,rep,name=quotas,proto3" json:"quotas,omitempty"`                                             // with status, on request: of the reader's scopes, by scope
+	Full            []*Fill                `protobuf:"bytes,111,rep,name=full,proto3" json:"full,omitempty"`                                                 // likewise: the shared tables that are full, or in which a scope has used its share
+	Archive         *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                                           // with status and list_archive_rows; absent: there never was one
+	ArchiveRows     []*ArchiveRow          `protobuf:"bytes,171,rep,name=archive_rows,json=archiveRows,proto3" json:"archive_rows,omitempty"`                // list_archive_rows, the latest first; more is the next value of before
+	CompleteSinceNs int64                  `protobuf:"varint,150,opt,name=complete_since_ns,json=completeSinceNs,proto3" json:"complete_since_ns,omitempty"` // executions: matching ones that were created before this may have left the history; 0: none has
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16953,7 +17095,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16966,7 +17108,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -17214,6 +17356,13 @@ func (x *Response) GetArchiveRows() []*ArchiveRow {
 	return nil
 }
 
+func (x *Response) GetCompleteSinceNs() int64 {
+	if x != nil {
+		return x.CompleteSinceNs
+	}
+	return 0
+}
+
 // JobRuns holds the current and latest runs of a job.
 type JobRuns struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -17228,7 +17377,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17240,7 +17389,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17253,7 +17402,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -17303,7 +17452,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17315,7 +17464,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17328,7 +17477,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -17368,7 +17517,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17380,7 +17529,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17393,7 +17542,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *Run) GetId() uint64 {
@@ -17469,7 +17618,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17481,7 +17630,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17494,7 +17643,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -17620,7 +17769,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17632,7 +17781,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17645,7 +17794,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -17680,7 +17829,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17692,7 +17841,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17705,7 +17854,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *SecretView) GetName() string {
@@ -17789,7 +17938,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17801,7 +17950,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17814,7 +17963,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -17895,7 +18044,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17907,7 +18056,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17920,7 +18069,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *Fill) GetOf() string {
@@ -17977,7 +18126,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17989,7 +18138,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18002,7 +18151,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -18045,7 +18194,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18057,7 +18206,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18070,7 +18219,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -18119,7 +18268,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18131,7 +18280,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18144,7 +18293,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -18272,7 +18421,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18284,7 +18433,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18297,7 +18446,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -18340,7 +18489,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18352,7 +18501,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18365,7 +18514,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -18458,7 +18607,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18470,7 +18619,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18483,7 +18632,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -18528,7 +18677,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18540,7 +18689,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18553,7 +18702,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -18587,7 +18736,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18599,7 +18748,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18612,7 +18761,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -18631,7 +18780,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18643,7 +18792,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18656,7 +18805,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -18668,7 +18817,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18680,7 +18829,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18693,7 +18842,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -18705,7 +18854,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18717,7 +18866,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18730,7 +18879,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -18745,7 +18894,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18757,7 +18906,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18770,7 +18919,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *Archived) GetName() string {
@@ -18812,7 +18961,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18824,7 +18973,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18837,7 +18986,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -18917,7 +19066,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18929,7 +19078,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18942,7 +19091,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -18993,7 +19142,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19005,7 +19154,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19018,7 +19167,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -19061,7 +19210,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19073,7 +19222,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19086,7 +19235,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -19749,7 +19898,7 @@ const file_orrery_proto_rawDesc = "" +
 	"loginsLeft\x12\x14\n" +
 	"\x05stale\x18P \x01(\bR\x05stale\x12\x15\n" +
 	"\x05scope\x18\x8c\x01 \x01(\tR\x05scope\x12\x13\n" +
-	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\"\xba\b\n" +
+	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\"\x9d\t\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -19787,7 +19936,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\fbegan_at_six\x18_ \x01(\bR\n" +
 	"beganAtSix\x12!\n" +
 	"\fshares_users\x18d \x01(\bR\vsharesUsers\x122\n" +
-	"\aarchive\x18\xaa\x01 \x01(\v2\x17.orrery.v1.ArchiveStateR\aarchive\"\xbb\x03\n" +
+	"\aarchive\x18\xaa\x01 \x01(\v2\x17.orrery.v1.ArchiveStateR\aarchive\x12(\n" +
+	"\x03cut\x18\x96\x01 \x01(\v2\x15.orrery.v1.HistoryCutR\x03cut\x127\n" +
+	"\vunowned_cut\x18\x97\x01 \x01(\v2\x15.orrery.v1.HistoryCutR\n" +
+	"unownedCut\"\xbb\x03\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -19805,7 +19957,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fformer_triggers\x18\v \x03(\v2\x18.orrery.v1.FormerTriggerR\x0eformerTriggers\x12!\n" +
 	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\x12\x1f\n" +
 	"\vlegacy_kept\x18` \x01(\bR\n" +
-	"legacyKept\"\x94\x10\n" +
+	"legacyKept\"\x80\x11\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -19878,7 +20030,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fbookings_failed\x18Z \x01(\x04R\x0ebookingsFailed\x12D\n" +
 	"\x0facknowledgement\x18[ \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12#\n" +
 	"\rfailure_pause\x18d \x01(\tR\ffailurePause\x12\x14\n" +
-	"\x05moved\x18e \x01(\bR\x05moved\"R\n" +
+	"\x05moved\x18e \x01(\bR\x05moved\x12(\n" +
+	"\x03cut\x18\x96\x01 \x01(\v2\x15.orrery.v1.HistoryCutR\x03cut\x12\x1e\n" +
+	"\n" +
+	"runs_aside\x18\x97\x01 \x01(\x04R\trunsAside\x12 \n" +
+	"\vskips_aside\x18\x98\x01 \x01(\x04R\n" +
+	"skipsAside\"R\n" +
 	"\tFiredSpan\x12\x17\n" +
 	"\afrom_ns\x18\x01 \x01(\x03R\x06fromNs\x12\x13\n" +
 	"\x05to_ns\x18\x02 \x01(\x03R\x04toNs\x12\x17\n" +
@@ -19934,7 +20091,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xc6\x11\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xdd\x11\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -20011,7 +20168,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\vunder_quota\x18n \x01(\bR\n" +
 	"underQuota\x12 \n" +
 	"\varchive_row\x18\xaa\x01 \x01(\x04R\n" +
-	"archiveRow\x1aM\n" +
+	"archiveRow\x12\x15\n" +
+	"\x05aside\x18\x96\x01 \x01(\bR\x05aside\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -20672,7 +20830,13 @@ const file_orrery_proto_rawDesc = "" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\x04R\x05limit\"\xc3\x03\n" +
+	"\x05limit\x18\x03 \x01(\x04R\x05limit\"_\n" +
+	"\n" +
+	"HistoryCut\x12\x1d\n" +
+	"\n" +
+	"notable_ns\x18\x01 \x01(\x03R\tnotableNs\x12\x17\n" +
+	"\aruns_ns\x18\x02 \x01(\x03R\x06runsNs\x12\x19\n" +
+	"\bskips_ns\x18\x03 \x01(\x03R\askipsNs\"\xa9\x04\n" +
 	"\x15ListExecutionsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -20694,7 +20858,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06causes\x18\x0f \x03(\rR\x06causes\x12\x16\n" +
 	"\x06member\x18\x10 \x01(\tR\x06member\x12\x18\n" +
 	"\areasons\x18\x11 \x03(\tR\areasons\x12\x16\n" +
-	"\x06values\x18\x12 \x01(\bR\x06values\"b\n" +
+	"\x06values\x18\x12 \x01(\bR\x06values\x12\x13\n" +
+	"\x04date\x18\x96\x01 \x01(\x05R\x04date\x12\x19\n" +
+	"\abooking\x18\x97\x01 \x01(\tR\abooking\x12\x0f\n" +
+	"\x02by\x18\x98\x01 \x01(\tR\x02by\x12#\n" +
+	"\fcompleteness\x18\x99\x01 \x01(\bR\fcompleteness\"b\n" +
 	"\x12ListSecretsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -20768,7 +20936,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\x97\v\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xc4\v\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -20809,7 +20977,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06quotas\x18n \x03(\v2\x0f.orrery.v1.FillR\x06quotas\x12#\n" +
 	"\x04full\x18o \x03(\v2\x0f.orrery.v1.FillR\x04full\x122\n" +
 	"\aarchive\x18\xaa\x01 \x01(\v2\x17.orrery.v1.ArchiveStateR\aarchive\x129\n" +
-	"\farchive_rows\x18\xab\x01 \x03(\v2\x15.orrery.v1.ArchiveRowR\varchiveRows\"\x9e\x01\n" +
+	"\farchive_rows\x18\xab\x01 \x03(\v2\x15.orrery.v1.ArchiveRowR\varchiveRows\x12+\n" +
+	"\x11complete_since_ns\x18\x96\x01 \x01(\x03R\x0fcompleteSinceNs\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
@@ -20986,7 +21155,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 234)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 235)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*Param)(nil),                  // 1: orrery.v1.Param
@@ -21152,110 +21321,111 @@ var file_orrery_proto_goTypes = []any{
 	(*ListRunsRequest)(nil),        // 161: orrery.v1.ListRunsRequest
 	(*CountRequest)(nil),           // 162: orrery.v1.CountRequest
 	(*ChainRequest)(nil),           // 163: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil),  // 164: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 165: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 166: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 167: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 168: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 169: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 170: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 171: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 172: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 173: orrery.v1.Response
-	(*JobRuns)(nil),                // 174: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 175: orrery.v1.Streak
-	(*Run)(nil),                    // 176: orrery.v1.Run
-	(*Count)(nil),                  // 177: orrery.v1.Count
-	(*ReadyJob)(nil),               // 178: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 179: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 180: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 181: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 182: orrery.v1.ResourceUser
-	(*ArchiveLocation)(nil),        // 183: orrery.v1.ArchiveLocation
-	(*ArchiveState)(nil),           // 184: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 185: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 186: orrery.v1.ArchiveRow
-	(*ArchiveGap)(nil),             // 187: orrery.v1.ArchiveGap
-	(*ArchiveFile)(nil),            // 188: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 189: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 190: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 191: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 192: orrery.v1.Seal
-	(*Archived)(nil),               // 193: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 194: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 195: orrery.v1.NamedView
-	(*JobView)(nil),                // 196: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 197: orrery.v1.NotedAttempt
-	nil,                            // 198: orrery.v1.Job.TagsEntry
-	nil,                            // 199: orrery.v1.Job.MetadataEntry
-	nil,                            // 200: orrery.v1.Job.LabelsEntry
-	nil,                            // 201: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 202: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 203: orrery.v1.Job.ParamsEntry
-	nil,                            // 204: orrery.v1.Job.UsesEntry
-	nil,                            // 205: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 206: orrery.v1.Values.PlainEntry
-	nil,                            // 207: orrery.v1.Values.SealedEntry
-	nil,                            // 208: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 209: orrery.v1.Processor.ConfigEntry
-	nil,                            // 210: orrery.v1.Scope.MembersEntry
-	nil,                            // 211: orrery.v1.Scope.QuotasEntry
-	nil,                            // 212: orrery.v1.Pause.MembersEntry
-	nil,                            // 213: orrery.v1.Result.ResultsEntry
-	nil,                            // 214: orrery.v1.Handed.SealedEntry
-	nil,                            // 215: orrery.v1.Repair.ResultsEntry
-	nil,                            // 216: orrery.v1.Repair.SealedEntry
-	nil,                            // 217: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 218: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 219: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 220: orrery.v1.Parent.ResultsEntry
-	nil,                            // 221: orrery.v1.Notification.SecretsEntry
-	nil,                            // 222: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 223: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 224: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 225: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 226: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 227: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 228: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 229: orrery.v1.Confinement.MembersEntry
-	nil,                            // 230: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 231: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 232: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 233: orrery.v1.ListJobsRequest.LabelsEntry
+	(*HistoryCut)(nil),             // 164: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 165: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 166: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 167: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 168: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 169: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 170: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 171: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 172: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 173: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 174: orrery.v1.Response
+	(*JobRuns)(nil),                // 175: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 176: orrery.v1.Streak
+	(*Run)(nil),                    // 177: orrery.v1.Run
+	(*Count)(nil),                  // 178: orrery.v1.Count
+	(*ReadyJob)(nil),               // 179: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 180: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 181: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 182: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 183: orrery.v1.ResourceUser
+	(*ArchiveLocation)(nil),        // 184: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 185: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 186: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 187: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 188: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 189: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 190: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 191: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 192: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 193: orrery.v1.Seal
+	(*Archived)(nil),               // 194: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 195: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 196: orrery.v1.NamedView
+	(*JobView)(nil),                // 197: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 198: orrery.v1.NotedAttempt
+	nil,                            // 199: orrery.v1.Job.TagsEntry
+	nil,                            // 200: orrery.v1.Job.MetadataEntry
+	nil,                            // 201: orrery.v1.Job.LabelsEntry
+	nil,                            // 202: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 203: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 204: orrery.v1.Job.ParamsEntry
+	nil,                            // 205: orrery.v1.Job.UsesEntry
+	nil,                            // 206: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 207: orrery.v1.Values.PlainEntry
+	nil,                            // 208: orrery.v1.Values.SealedEntry
+	nil,                            // 209: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 210: orrery.v1.Processor.ConfigEntry
+	nil,                            // 211: orrery.v1.Scope.MembersEntry
+	nil,                            // 212: orrery.v1.Scope.QuotasEntry
+	nil,                            // 213: orrery.v1.Pause.MembersEntry
+	nil,                            // 214: orrery.v1.Result.ResultsEntry
+	nil,                            // 215: orrery.v1.Handed.SealedEntry
+	nil,                            // 216: orrery.v1.Repair.ResultsEntry
+	nil,                            // 217: orrery.v1.Repair.SealedEntry
+	nil,                            // 218: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 219: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 220: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 221: orrery.v1.Parent.ResultsEntry
+	nil,                            // 222: orrery.v1.Notification.SecretsEntry
+	nil,                            // 223: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 224: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 225: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 226: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 227: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 228: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 229: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 230: orrery.v1.Confinement.MembersEntry
+	nil,                            // 231: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 232: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 233: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 234: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	198, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	199, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	200, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	199, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	200, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	201, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	201, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	202, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	202, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	203, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	203, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	204, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	204, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	205, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	206, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	207, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	205, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	206, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	207, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	208, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	208, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	209, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	209, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	210, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	210, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	211, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	143, // 24: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	211, // 25: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	212, // 25: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	5,   // 26: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	212, // 27: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	213, // 27: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	17,  // 28: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	213, // 29: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	214, // 29: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	20,  // 30: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	214, // 31: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	215, // 31: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	23,  // 32: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	24,  // 33: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	25,  // 34: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -21296,11 +21466,11 @@ var file_orrery_proto_depIdxs = []int32{
 	61,  // 69: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
 	63,  // 70: orrery.v1.Command.release:type_name -> orrery.v1.Release
 	57,  // 71: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	189, // 72: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	190, // 73: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	191, // 74: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	192, // 75: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	193, // 76: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	190, // 72: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	191, // 73: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	192, // 74: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	193, // 75: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	194, // 76: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
 	0,   // 77: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
 	26,  // 78: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
 	16,  // 79: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
@@ -21325,14 +21495,14 @@ var file_orrery_proto_depIdxs = []int32{
 	3,   // 98: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
 	39,  // 99: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
 	152, // 100: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	215, // 101: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	216, // 101: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
 	3,   // 102: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	216, // 103: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	217, // 103: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
 	87,  // 104: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
 	86,  // 105: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	167, // 106: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	168, // 106: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
 	26,  // 107: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	168, // 108: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	169, // 108: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
 	26,  // 109: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
 	16,  // 110: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
 	49,  // 111: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
@@ -21346,7 +21516,7 @@ var file_orrery_proto_depIdxs = []int32{
 	21,  // 119: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
 	26,  // 120: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
 	40,  // 121: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	175, // 122: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	176, // 122: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
 	87,  // 123: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
 	58,  // 124: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
 	62,  // 125: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
@@ -21358,208 +21528,211 @@ var file_orrery_proto_depIdxs = []int32{
 	103, // 131: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
 	78,  // 132: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
 	15,  // 133: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	184, // 134: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	0,   // 135: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	25,  // 136: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	121, // 137: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	91,  // 138: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	91,  // 139: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	86,  // 140: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	87,  // 141: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	85,  // 142: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	85,  // 143: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	58,  // 144: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	88,  // 145: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	152, // 146: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	90,  // 147: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	41,  // 148: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	25,  // 149: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	94,  // 150: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	95,  // 151: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	93,  // 152: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 153: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 154: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	25,  // 155: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	217, // 156: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	218, // 157: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	19,  // 158: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	219, // 159: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	4,   // 160: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	220, // 161: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	3,   // 162: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	96,  // 163: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	20,  // 164: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	18,  // 165: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	47,  // 166: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	94,  // 167: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 168: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	94,  // 169: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 170: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	81,  // 171: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 172: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	92,  // 173: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	221, // 174: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	87,  // 175: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	25,  // 176: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	25,  // 177: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	3,   // 178: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	25,  // 179: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	105, // 180: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	11,  // 181: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	25,  // 182: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	106, // 183: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	15,  // 184: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	25,  // 185: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	21,  // 186: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	115, // 187: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	222, // 188: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	223, // 189: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	21,  // 190: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	120, // 191: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 192: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	224, // 193: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	225, // 194: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	121, // 195: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	128, // 196: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	2,   // 197: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	21,  // 198: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	226, // 199: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	227, // 200: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	94,  // 201: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	228, // 202: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 203: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	128, // 204: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	19,  // 205: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	229, // 206: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	21,  // 207: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 208: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 209: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 210: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 211: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 212: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	137, // 213: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	173, // 214: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	25,  // 215: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	146, // 216: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	147, // 217: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	148, // 218: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	149, // 219: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	155, // 220: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	156, // 221: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	68,  // 222: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	157, // 223: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	160, // 224: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	164, // 225: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	172, // 226: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	151, // 227: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	158, // 228: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	150, // 229: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	159, // 230: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	73,  // 231: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	74,  // 232: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	165, // 233: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	76,  // 234: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	171, // 235: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	160, // 236: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	161, // 237: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	162, // 238: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	163, // 239: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	144, // 240: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	145, // 241: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	28,  // 242: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	166, // 243: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	149, // 244: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	152, // 245: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	41,  // 246: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	153, // 247: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	154, // 248: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	167, // 249: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	46,  // 250: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	169, // 251: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	170, // 252: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	42,  // 253: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	75,  // 254: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	138, // 255: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	139, // 256: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	140, // 257: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	142, // 258: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	168, // 259: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	147, // 260: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	63,  // 261: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	59,  // 262: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	57,  // 263: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	189, // 264: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	190, // 265: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	194, // 266: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	230, // 267: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	11,  // 268: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	29,  // 269: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	231, // 270: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	146, // 271: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	147, // 272: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 273: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	30,  // 274: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 275: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 276: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	232, // 277: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	233, // 278: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 279: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	105, // 280: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	81,  // 281: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	196, // 282: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	92,  // 283: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 284: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	101, // 285: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	179, // 286: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	108, // 287: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	174, // 288: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	177, // 289: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	195, // 290: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	89,  // 291: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	87,  // 292: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	104, // 293: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	180, // 294: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 295: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	103, // 296: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 297: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	141, // 298: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	71,  // 299: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	60,  // 300: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	181, // 301: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	181, // 302: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	184, // 303: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	186, // 304: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	176, // 305: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	175, // 306: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	178, // 307: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	25,  // 308: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	182, // 309: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	182, // 310: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	183, // 311: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	188, // 312: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	187, // 313: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	185, // 314: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	92,  // 315: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	108, // 316: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	187, // 317: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	183, // 318: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	106, // 319: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	106, // 320: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	83,  // 321: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	84,  // 322: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	83,  // 323: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	127, // 324: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 325: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 326: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 327: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 328: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 329: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 330: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	331, // [331:331] is the sub-list for method output_type
-	331, // [331:331] is the sub-list for method input_type
-	331, // [331:331] is the sub-list for extension type_name
-	331, // [331:331] is the sub-list for extension extendee
-	0,   // [0:331] is the sub-list for field type_name
+	185, // 134: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	164, // 135: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	164, // 136: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	0,   // 137: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	25,  // 138: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	121, // 139: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	91,  // 140: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	91,  // 141: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	86,  // 142: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	87,  // 143: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	85,  // 144: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	85,  // 145: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	58,  // 146: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	164, // 147: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	88,  // 148: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	152, // 149: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	90,  // 150: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	41,  // 151: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	25,  // 152: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	94,  // 153: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	95,  // 154: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	93,  // 155: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 156: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 157: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	25,  // 158: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	218, // 159: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	219, // 160: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	19,  // 161: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	220, // 162: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	4,   // 163: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	221, // 164: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	3,   // 165: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	96,  // 166: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	20,  // 167: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	18,  // 168: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	47,  // 169: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	94,  // 170: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 171: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	94,  // 172: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 173: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	81,  // 174: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 175: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	92,  // 176: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	222, // 177: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	87,  // 178: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	25,  // 179: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	25,  // 180: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	3,   // 181: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	25,  // 182: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	105, // 183: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	11,  // 184: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	25,  // 185: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	106, // 186: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	15,  // 187: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	25,  // 188: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	21,  // 189: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	115, // 190: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	223, // 191: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	224, // 192: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	21,  // 193: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	120, // 194: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 195: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	225, // 196: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	226, // 197: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	121, // 198: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	128, // 199: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	2,   // 200: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	21,  // 201: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	227, // 202: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	228, // 203: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	94,  // 204: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	229, // 205: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 206: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	128, // 207: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	19,  // 208: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	230, // 209: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	21,  // 210: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 211: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 212: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 213: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 214: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 215: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	137, // 216: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	174, // 217: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	25,  // 218: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	146, // 219: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	147, // 220: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	148, // 221: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	149, // 222: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	155, // 223: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	156, // 224: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	68,  // 225: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	157, // 226: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	160, // 227: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	165, // 228: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	173, // 229: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	151, // 230: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	158, // 231: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	150, // 232: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	159, // 233: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	73,  // 234: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	74,  // 235: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	166, // 236: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	76,  // 237: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	172, // 238: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	160, // 239: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	161, // 240: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	162, // 241: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	163, // 242: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	144, // 243: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	145, // 244: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	28,  // 245: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	167, // 246: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	149, // 247: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	152, // 248: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	41,  // 249: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	153, // 250: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	154, // 251: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	168, // 252: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	46,  // 253: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	170, // 254: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	171, // 255: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	42,  // 256: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	75,  // 257: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	138, // 258: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	139, // 259: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	140, // 260: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	142, // 261: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	169, // 262: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	147, // 263: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	63,  // 264: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	59,  // 265: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	57,  // 266: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	190, // 267: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	191, // 268: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	195, // 269: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	231, // 270: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	11,  // 271: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	29,  // 272: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	232, // 273: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	146, // 274: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	147, // 275: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 276: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	30,  // 277: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 278: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 279: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	233, // 280: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	234, // 281: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 282: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	105, // 283: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	81,  // 284: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	197, // 285: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	92,  // 286: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 287: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	101, // 288: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	180, // 289: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	108, // 290: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	175, // 291: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	178, // 292: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	196, // 293: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	89,  // 294: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	87,  // 295: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	104, // 296: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	181, // 297: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 298: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	103, // 299: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 300: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	141, // 301: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	71,  // 302: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	60,  // 303: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	182, // 304: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	182, // 305: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	185, // 306: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	187, // 307: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	177, // 308: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	176, // 309: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	179, // 310: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	25,  // 311: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	183, // 312: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	183, // 313: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	184, // 314: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	189, // 315: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	188, // 316: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	186, // 317: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	92,  // 318: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	108, // 319: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	188, // 320: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	184, // 321: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	106, // 322: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	106, // 323: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	83,  // 324: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	84,  // 325: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	83,  // 326: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	127, // 327: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 328: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 329: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 330: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 331: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 332: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 333: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	334, // [334:334] is the sub-list for method output_type
+	334, // [334:334] is the sub-list for method input_type
+	334, // [334:334] is the sub-list for extension type_name
+	334, // [334:334] is the sub-list for extension extendee
+	0,   // [0:334] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -21678,12 +21851,12 @@ func file_orrery_proto_init() {
 		(*Request_FlushArchive)(nil),
 		(*Request_ListArchiveRows)(nil),
 	}
-	file_orrery_proto_msgTypes[168].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[169].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[186].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[187].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
@@ -21694,7 +21867,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   234,
+			NumMessages:   235,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

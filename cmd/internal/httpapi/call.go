@@ -28,6 +28,8 @@ const (
 	headerReadOnly  = "X-Orrery-Read-Only" // limits the caller to the role read, even if its token allows more
 	headerKey       = "Idempotency-Key"    // writes with the same key take effect once
 	headerIssued    = "X-Orrery-Issued"    // RFC 3339: when the write was first sent; equal in every retry
+
+	headerCompleteSince = "X-Orrery-Complete-Since" // in a list of executions, RFC 3339: earlier ones may be missing; absent: none is
 )
 
 // call is a request and its response.

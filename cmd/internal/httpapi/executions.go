@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -85,13 +86,17 @@ type executionListParams struct {
 	Skipped *bool  `query:"skipped" doc:"include skipped executions; the default for the list of all jobs, with state, and for clients that accept application/problem+json"`
 	Waiting *bool  `query:"waiting" doc:"include executions that have not started or were cancelled before they did; same default"`
 	createdParams
-	Limit       *int      `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason, cause and search. The header X-Orrery-More has the value of before for the next page"`
-	Before      int       `query:"before" doc:"only executions older than this one"`
-	Member      string    `query:"member" doc:"only executions with an attempt on this member"`
-	Reasons     commaList `query:"reason" doc:"only executions that ended for one of these comma-separated reasons"`
-	Causes      commaList `query:"cause" doc:"only executions with one of these comma-separated causes: $causes"`
-	Search      string    `query:"search" doc:"only executions with this text in a parameter (as name=value), the key of their booking, or who started them; ignores case"`
-	OutputLimit int       `query:"output_size_limit" default:"2147483647" max:"2147483647" doc:"maximum bytes of output"`
+	Limit       *int              `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason, cause, search, date, key, by and param. The header X-Orrery-More has the value of before for the next page"`
+	Before      int               `query:"before" doc:"only executions older than this one"`
+	Member      string            `query:"member" doc:"only executions with an attempt on this member"`
+	Reasons     commaList         `query:"reason" doc:"only executions that ended for one of these comma-separated reasons"`
+	Causes      commaList         `query:"cause" doc:"only executions with one of these comma-separated causes: $causes"`
+	Search      string            `query:"search" doc:"only executions with this text in a parameter (as name=value), the key of their booking, or who started them; ignores case"`
+	Date        string            `query:"date" doc:"only executions that run for this date, such as 2027-05-06"`
+	Key         string            `query:"key" doc:"only the execution of the booking with this key, and its repairs"`
+	By          string            `query:"by" doc:"only executions that this person or token started, booked, retried or marked; ignores case"`
+	Params      map[string]string `query:"param" doc:"only executions with these values of parameters: param[name]=value. Secret values never match"`
+	OutputLimit int               `query:"output_size_limit" default:"2147483647" max:"2147483647" doc:"maximum bytes of output"`
 	listParams
 }
 
@@ -118,12 +123,25 @@ func listExecutions(c *call, job string, q executionListParams) error {
 	if q.Limit != nil {
 		return searchExecutions(c, filter, q)
 	}
-	if q.Search != "" {
-		return orrery.Invalidf("search: expected limit too, such as limit=20")
+	if i := slices.Index([]bool{q.Search != "", q.Date != "", q.Key != "", q.By != "", len(q.Params) > 0}, true); i >= 0 {
+		return orrery.Invalidf("%s: expected limit too, such as limit=20", []string{"search", "date", "key", "by", "param"}[i])
 	}
-	all, total, err := runs.List(c.client(), runs.Page{Filter: filter, Range: q.page(), State: q.State, Sort: q.Sort, Ascending: !q.descending("DESC")})
+	client, page := c.client(), runs.Page{Filter: filter, Range: q.page(), State: q.State, Sort: q.Sort, Ascending: !q.descending("DESC")}
+	all, total, err := runs.List(client, page)
+	if err != nil {
+		return err
+	}
+	since, err := runs.CompleteSince(client, page)
+	c.setCompleteSince(since)
 	fillOutputs(c, all, q.OutputLimit)
 	return c.replyList(all, total, err)
+}
+
+// setCompleteSince says that the response may lack executions from before a time, unless that is zero.
+func (c *call) setCompleteSince(since time.Time) {
+	if !since.IsZero() {
+		c.w.Header().Set(headerCompleteSince, since.UTC().Format(time.RFC3339Nano))
+	}
 }
 
 // searchExecutions lists the latest matching executions. headerMore has the start of the next page.
@@ -133,14 +151,16 @@ func searchExecutions(c *call, filter runs.Filter, q executionListParams) error 
 	}
 	var states commaList
 	_ = states.UnmarshalText([]byte(q.State)) // never fails
-	all, more, err := runs.Search(c.client(), runs.Query{
+	list, err := runs.Search(c.client(), runs.Query{
 		Filter: filter, Limit: *q.Limit, Before: uint64(q.Before), Member: q.Member, Text: q.Search, States: states, Causes: q.Causes, Reasons: q.Reasons,
+		Date: q.Date, Key: q.Key, By: q.By, Params: q.Params,
 	})
-	if more != 0 {
-		c.w.Header().Set(headerMore, strconv.FormatUint(more, 10))
+	if list.More != 0 {
+		c.w.Header().Set(headerMore, strconv.FormatUint(list.More, 10))
 	}
-	fillOutputs(c, all, q.OutputLimit)
-	return c.reply(all, err)
+	c.setCompleteSince(list.CompleteSince)
+	fillOutputs(c, list.Executions, q.OutputLimit)
+	return c.reply(list.Executions, err)
 }
 
 func fillOutputs(c *call, all []api.Execution, limit int) {

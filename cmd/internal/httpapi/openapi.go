@@ -166,6 +166,7 @@ func responseHeaders(op operation) map[string]*huma.Header {
 	add(isJob || isRead && op.response == typeOf[api.NamedView](), "ETag", huma.TypeString, "the version, for If-Match")
 	add(isRead && isList, "X-Total-Count", huma.TypeInteger, "length of the whole list, if it is known")
 	add(takes("before"), headerMore, huma.TypeInteger, "with limit: value of before for the next page; absent on the last")
+	add(takes("before") && takes("cause"), headerCompleteSince, huma.TypeString, "matching executions that were created before this time may be missing, as they are no longer kept; absent if none is")
 	add(op.takesCalls || takes("runoncreate"), headerExecution, huma.TypeString, "id of the execution that was started")
 	add(takes("wait"), headerOutcome, huma.TypeString, "with wait: outcome of the execution, if it ended in time")
 	add(takes("follow") && takes("after"), headerFollow, huma.TypeString, "value of after that continues this response")

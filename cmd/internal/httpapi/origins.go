@@ -84,7 +84,7 @@ func (g *Gate) cors(w http.ResponseWriter, r *http.Request) (answered bool) {
 	}
 	h.Set("Access-Control-Allow-Origin", origin)
 	h.Set("Cross-Origin-Resource-Policy", "cross-origin")
-	h.Set("Access-Control-Expose-Headers", strings.Join([]string{"ETag", "Location", "Warning", "X-Total-Count", headerMember, "Accept-Ranges", "Content-Range", headerIndex, headerVersion, headerExecution, headerMore, headerFollow, headerLine, headerOutcome}, ", "))
+	h.Set("Access-Control-Expose-Headers", strings.Join([]string{"ETag", "Location", "Warning", "X-Total-Count", headerMember, "Accept-Ranges", "Content-Range", headerIndex, headerVersion, headerExecution, headerMore, headerCompleteSince, headerFollow, headerLine, headerOutcome}, ", "))
 	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
 		return false
 	}

@@ -171,26 +171,40 @@ type ExecutionQuery struct {
 	Reason  string    // one or more, comma-separated
 	Search  string    // text in a value, the booking's key, or who started it
 	From    time.Time // earliest creation
+	To      time.Time // created before this
 	Limit   int       // 0: all
 	NoSkips bool      // without skipped executions
+
+	Date, Key, By string // as in [api.ExecutionFilter], like Params
+	Params        map[string]string
 }
 
 // Executions lists executions, newest first.
-func (c *Client) Executions(ctx context.Context, q ExecutionQuery) (found []api.Execution, err error) {
+func (c *Client) Executions(ctx context.Context, q ExecutionQuery) ([]api.Execution, error) {
+	list, err := c.ListExecutions(ctx, q)
+	return list.Executions, err
+}
+
+// ListExecutions is like [Client.Executions], and also says whether there are more, and since when the list is complete.
+func (c *Client) ListExecutions(ctx context.Context, q ExecutionQuery) (list api.ExecutionList, err error) {
 	const atOnce = 1000
 	path, v := q.values()
-	for more := ""; ; v.Set("before", more) {
+	recent := api.ExecutionFilter{Date: q.Date, Key: q.Key, By: q.By, Params: q.Params} // older members ignore these
+	for {
 		limit := atOnce
 		if q.Limit > 0 {
-			limit = min(limit, q.Limit-len(found))
+			limit = min(limit, q.Limit-len(list.Executions))
 		}
 		v.Set("limit", strconv.Itoa(limit))
 		var page []api.Execution
 		header, err := c.roundTrip(ctx, public.Request{Path: path, Query: v}, &page)
-		found = append(found, page...)
-		if more = header.Get("X-Orrery-More"); err != nil || more == "" || q.Limit > 0 && len(found) >= q.Limit {
-			return found, err
+		list.Executions = append(list.Executions, slices.DeleteFunc(page, func(x api.Execution) bool { return !recent.Matches(&x) })...)
+		list.More, _ = strconv.ParseUint(header.Get("X-Orrery-More"), 10, 64) // absent is 0, as in the following
+		list.CompleteSince, _ = time.Parse(time.RFC3339Nano, header.Get("X-Orrery-Complete-Since"))
+		if err != nil || list.More == 0 || q.Limit > 0 && len(list.Executions) >= q.Limit {
+			return list, err
 		}
+		v.Set("before", strconv.FormatUint(list.More, 10))
 	}
 }
 
@@ -211,7 +225,16 @@ func (q ExecutionQuery) values() (path string, v url.Values) {
 	set(v, "member", q.Member)
 	set(v, "reason", q.Reason)
 	set(v, "search", q.Search)
+	set(v, "date", q.Date)
+	set(v, "key", q.Key)
+	set(v, "by", q.By)
+	for name, value := range q.Params {
+		v.Set("param["+name+"]", value)
+	}
 	setFrom(v, q.From)
+	if !q.To.IsZero() {
+		v.Set("to", q.To.UTC().Format(time.RFC3339Nano))
+	}
 	if q.NoSkips {
 		v.Set("skipped", "false")
 	}

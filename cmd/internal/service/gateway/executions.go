@@ -91,6 +91,18 @@ func (c *Client) SearchExecutions(r *orrerypb.ListExecutionsRequest) (found []*o
 	}
 }
 
+// CompleteSince returns the creation time before which executions of a list may have left the history. It is zero if
+// none has, and from a server of an older release. Call it after reading the list: the time never decreases.
+func (c *Client) CompleteSince(r *orrerypb.ListExecutionsRequest) (time.Time, error) {
+	r = proto.CloneOf(r)
+	r.Completeness, r.Looks, r.Limit, r.Start, r.Sort, r.Before, r.Values = true, 1, 1, 0, "", 1, false // no execution is before 1
+	response, err := c.read(executionsRequest(r))
+	if orrery.CodeOf(err) == orrery.NotFound { // the job was deleted meanwhile
+		err = nil
+	}
+	return wire.Time(response.GetCompleteSinceNs()), err
+}
+
 func countRequest(now time.Time) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: wire.Nanos(now)}}}
 }

@@ -85,6 +85,14 @@ func List(c *gateway.Client, p Page) (all []api.Execution, total int, err error)
 	return api.NotNull(all), total, nil
 }
 
+// CompleteSince returns the [api.ExecutionList.CompleteSince] of the list that a page belongs to.
+func CompleteSince(c *gateway.Client, p Page) (time.Time, error) {
+	req := p.request()
+	outcome := executionStates[p.State]
+	req.Real, req.Outcome, req.Open = !p.Skipped, uint32(outcome), p.State != "" && outcome == orrery.OutcomeNone
+	return c.CompleteSince(req)
+}
+
 // Running returns the running executions, by start.
 func Running(c *gateway.Client) ([]api.Execution, error) {
 	records, _, err := c.Executions(&orrerypb.ListExecutionsRequest{Open: true}, gateway.All)

@@ -3,6 +3,7 @@ package runs
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -24,33 +25,34 @@ type Query struct {
 	Limit  int    // of executions
 	Before uint64 // only older ones than this; 0: all
 	Member string // only those with an attempt on this member; "": all
-	Text   string // only those with this text in a value, their booking's key, or who started them; case is ignored
+	Text   string // as in [api.ExecutionFilter], like the following
+
+	Date, Key, By string
+	Params        map[string]string
 
 	States, Causes, Reasons []string
 }
 
 // Search scans the history from the newest execution back and only as far as needed, so that a search for last night's
-// failures does not read a year of it. more is Before for the next page; 0: there is none.
-func Search(c *gateway.Client, q Query) (all []api.Execution, more uint64, err error) {
+// failures does not read a year of it.
+func Search(c *gateway.Client, q Query) (list api.ExecutionList, err error) {
 	req, err := q.request()
 	if err != nil {
-		return nil, 0, err
+		return list, err
 	}
+	var all []api.Execution
 	var records []*orrerypb.ExecutionRecord
 	for scanned := 0; len(records) < q.Limit; scanned += gateway.ScanPerRequest {
 		req.Limit = uint64(min(q.Limit-len(records), gateway.PageSize))
-		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) || q.Text != "" {
+		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) || q.Text != "" || len(q.Params) > 0 {
 			req.Limit = max(req.Limit, minSiftedPage)
 		}
 		found, next, err := c.SearchExecutions(req)
 		if err != nil {
-			return nil, 0, err
+			return list, err
 		}
 		for i, r := range found {
-			if r.Values == nil { // an older server sends only those that were given
-				r.Values = store.ShowValues(wire.ToGiven(r.GetGiven()).List())
-			}
-			parts := slices.DeleteFunc(api.FromExecution(r), q.rejects)
+			parts := q.Select(r)
 			if len(parts) > 0 {
 				records, all = append(records, r), append(all, parts...)
 			}
@@ -64,21 +66,49 @@ func Search(c *gateway.Client, q Query) (all []api.Execution, more uint64, err e
 		}
 	}
 	explain.AddWaits(c, records, all)
-	return api.NotNull(all), req.Before, nil
+	list.Executions, list.More = api.NotNull(all), req.Before
+	list.CompleteSince, err = c.CompleteSince(req)
+	return list, err
 }
 
-// rejects applies the filters that the store does not. Secret values are masked by now, so no search reveals one.
-func (q Query) rejects(x api.Execution) bool {
-	if len(q.States) > 0 && !slices.Contains(q.States, x.State) {
-		return true
+// Select returns the parts of an execution that the query selects, whatever its job, Limit and Before. The store only
+// narrows the candidates: one of an older release ignores some filters. Secret values are masked first, so no search
+// reveals one.
+func (q Query) Select(r *orrerypb.ExecutionRecord) []api.Execution {
+	if r.Values == nil { // an older server sends only those that were given
+		r.Values = store.ShowValues(wire.ToGiven(r.GetGiven()).List())
 	}
-	has := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(q.Text)) }
-	return q.Text != "" && !has(api.DescribeValues(x.Values)) && !has(x.Booking) && !has(x.StartedBy())
+	if len(q.Reasons) > 0 && !slices.Contains(q.Reasons, r.GetReason()) {
+		return nil
+	}
+	q.Reasons = nil // a part has the reason of its last attempt, which may differ
+	return q.SelectParts(api.FromExecution(r))
+}
+
+// SelectParts is like [Query.Select] for the parts of one execution. It modifies the slice.
+func (q Query) SelectParts(parts []api.Execution) []api.Execution {
+	whole := api.ExecutionFilter{Member: q.Member, Reasons: q.Reasons} // one part is enough
+	hidesSkips := len(q.States) == 0 && !q.Skipped
+	if !slices.ContainsFunc(parts, func(x api.Execution) bool { return whole.Matches(&x) && (!hidesSkips || x.State != "skipped") }) {
+		return nil
+	}
+	each := api.ExecutionFilter{From: q.From, To: q.To, Date: q.Date, Key: q.Key, By: q.By, Params: q.Params, Text: q.Text, States: q.States, Causes: q.Causes}
+	return slices.DeleteFunc(parts, func(x api.Execution) bool { return !each.Matches(&x) })
 }
 
 func (q Query) request() (*orrerypb.ListExecutionsRequest, error) {
 	req := q.Filter.request()
-	req.Values = true
+	if !q.To.IsZero() && q.From.After(q.To) {
+		return nil, orrery.Invalidf("from %s: expected a time before to, %s", q.From.UTC().Format(time.RFC3339), q.To.UTC().Format(time.RFC3339))
+	}
+	if q.Date != "" {
+		date, err := orrery.ParseDate(q.Date)
+		if err != nil {
+			return nil, orrery.Invalidf("date %q: expected a date such as 2027-05-06", q.Date)
+		}
+		req.Date = int32(date)
+	}
+	req.Values, req.Booking, req.By = true, q.Key, q.By
 	req.Member, req.Before, req.Open, req.Real = q.Member, q.Before, len(q.States) > 0, len(q.States) == 0 && !q.Skipped
 	for _, state := range q.States {
 		outcome, known := executionStates[state]

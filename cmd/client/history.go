@@ -1,0 +1,76 @@
+package client
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// ExecutionQuery selects the executions that match all of its fields. The zero value selects the latest 100 of all jobs.
+type ExecutionQuery struct {
+	Job      string
+	From, To time.Time         // created at or after From, and before To
+	States   []string          // any of these, such as failed and lost
+	Date     string            // that they run for, such as 2027-05-06
+	Key      string            // of their booking
+	By       string            // the person or token that started, booked, retried or marked them; case is ignored
+	Params   map[string]string // they have these values; secret ones never match
+	Limit    int               // of executions in a page, at most 10000; 0 is 100
+	Before   string            // the More of the previous page
+}
+
+// ExecutionPage is a part of a list of executions. It may be short, or empty, although more follow.
+type ExecutionPage struct {
+	Executions []Execution // newest first, with one element for each part
+	More       string      // the Before of the next page; "": this is the last
+
+	// CompleteSince is the creation time before which matching executions may be missing, as they are no longer kept.
+	// It is zero if none is, and from members of releases that do not know it.
+	CompleteSince time.Time
+}
+
+// FindExecutions returns a page of the executions that match a query. The error is NotFound if there is no such job,
+// and Invalid for an unknown state or a malformed date.
+func (c *Client) FindExecutions(ctx context.Context, q ExecutionQuery) (page ExecutionPage, err error) {
+	header, err := list(ctx, c, Request{Path: "/v1/executions", Query: q.values()}, func(x Execution) error {
+		if q.matches(x) {
+			page.Executions = append(page.Executions, x)
+		}
+		return nil
+	})
+	page.More = header.Get("X-Orrery-More")
+	page.CompleteSince, _ = time.Parse(time.RFC3339Nano, header.Get("X-Orrery-Complete-Since")) // absent is zero
+	return page, err
+}
+
+func (q ExecutionQuery) values() url.Values {
+	v := url.Values{"limit": {"100"}}
+	if q.Limit != 0 {
+		v.Set("limit", strconv.Itoa(q.Limit))
+	}
+	for name, value := range map[string]string{"job": q.Job, "state": strings.Join(q.States, ","), "date": q.Date, "key": q.Key, "by": q.By, "before": q.Before} {
+		set(v, name, value)
+	}
+	for name, at := range map[string]time.Time{"from": q.From, "to": q.To} {
+		if !at.IsZero() {
+			v.Set(name, at.UTC().Format(time.RFC3339Nano))
+		}
+	}
+	for name, value := range q.Params {
+		v.Set("param["+name+"]", value)
+	}
+	return v
+}
+
+// matches applies the filters that members of older releases ignore.
+func (q ExecutionQuery) matches(x Execution) bool {
+	for name, text := range q.Params {
+		if !slices.ContainsFunc(x.Values, func(v Value) bool { return v.Name == name && v.Text == text && !v.Secret }) {
+			return false
+		}
+	}
+	return (q.Date == "" || x.Date == q.Date) && (q.Key == "" || x.Booking == q.Key) && (q.By == "" || strings.EqualFold(x.By, q.By))
+}
