@@ -80,7 +80,8 @@ func (c *transaction) setArchive(to *orrerypb.ArchiveLocation) *orrerypb.Answer 
 		a.Copy = &orrerypb.HistoryCopy{}
 		a.Began, a.Sealed, a.Dropped, a.WrittenNs = a.Written, nil, nil, 0
 	}
-	a.Location, a.LastUrl, a.Flush, a.Error, a.FailingNs = to, to.Url, a.LastRow, "", 0
+	a.Location, a.LastUrl, a.Flush = to, to.Url, a.LastRow
+	forgetFailures(a)
 	return &orrerypb.Answer{Changed: true}
 }
 
@@ -99,8 +100,11 @@ func turnOff(a *orrerypb.ArchiveState) {
 	if a.Copy.GetDroppedTo() != a.Copy.GetDroppedAfter() {
 		a.Written = min(a.Written, a.Copy.DroppedAfter)
 	}
-	a.Location, a.Sealed, a.Copy, a.Rows, a.Bytes, a.Error, a.FailingNs = nil, nil, nil, 0, 0, "", 0
+	a.Location, a.Sealed, a.Copy, a.Rows, a.Bytes = nil, nil, nil, 0, 0
+	forgetFailures(a)
 }
+
+func forgetFailures(a *orrerypb.ArchiveState) { a.Error, a.FailingNs, a.Failures = "", 0, 0 }
 
 func (c *transaction) flushArchive() *orrerypb.Answer {
 	if !c.archives() {
@@ -239,7 +243,7 @@ func (c *transaction) giveWay() bool {
 		a.Gap = n
 		row = &orrerypb.ArchiveRow{Number: n, AddedNs: int64(peekNumber(oldest, rowAdded)), Body: &orrerypb.ArchiveRow_Gap{Gap: &orrerypb.ArchiveGap{}}}
 	}
-	a.Dropped = cmp.Or(a.Dropped, &orrerypb.ArchiveGap{})
+	a.Dropped, a.DroppedNs = cmp.Or(a.Dropped, &orrerypb.ArchiveGap{}), c.at
 	for _, gap := range []*orrerypb.ArchiveGap{row.GetGap(), a.Dropped} {
 		gap.FromNs, gap.ToNs = min(cmp.Or(gap.FromNs, at), at), max(gap.ToNs, at)
 		if peekBytes(oldest, rowAudit) != "" {
@@ -286,10 +290,11 @@ func (c *transaction) archived(command *orrerypb.Archived) *orrerypb.Answer {
 		return unchanged()
 	case command.Error != "":
 		a.Error = strings.ToValidUTF8(command.Error[:min(len(command.Error), maxArchiveError)], "")
-		a.FailingNs = cmp.Or(a.FailingNs, c.at)
+		a.FailingNs, a.Failures = cmp.Or(a.FailingNs, c.at), a.Failures+1
 	default:
 		c.dropRows(a.Sealed.Last)
-		a.Written, a.WrittenNs, a.Sealed, a.Error, a.FailingNs = a.Sealed.Last, c.at, nil, "", 0
+		a.Written, a.WrittenNs, a.Sealed = a.Sealed.Last, c.at, nil
+		forgetFailures(a)
 	}
 	return &orrerypb.Answer{Changed: true}
 }

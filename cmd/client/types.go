@@ -252,3 +252,34 @@ type Mistake struct {
 	Column  int    `json:"column,omitzero"`  // column in characters, from 1
 	Message string `json:"message,omitzero"` // what is wrong, and what is expected
 }
+
+// ArchiveLocation says where an archive is. Credentials are in the servers' environment.
+type ArchiveLocation struct {
+	URL      string `json:"url,omitzero"`      // s3://BUCKET/PREFIX, or file:///FOLDER for a folder that all servers share
+	Endpoint string `json:"endpoint,omitzero"` // address of the S3 server, such as https://s3.example.com. Default: Amazon S3
+	Region   string `json:"region,omitzero"`   // region of the bucket. Default: the servers' AWS_REGION, or what the S3 server says
+}
+
+// Archive is the archive's setting, and how far it is written.
+type Archive struct {
+	URL          string       `json:"url,omitzero"` // empty if the cluster has no archive
+	Endpoint     string       `json:"endpoint,omitzero"`
+	Region       string       `json:"region,omitzero"`
+	Waiting      uint64       `json:"waiting,omitzero"`       // number of executions and audit entries that are not written yet
+	WaitingBytes int64        `json:"waiting_bytes,omitzero"` // their size in the servers' memory
+	Flushing     bool         `json:"flushing,omitzero"`      // what waited at the latest flush, or the history from before the setting, is still being written
+	WrittenAt    time.Time    `json:"written_at,omitzero"`    // when the latest file was written
+	Error        string       `json:"error,omitzero"`         // why the last write failed; it is retried without end
+	FailingSince time.Time    `json:"failing_since,omitzero"`
+	Failures     uint64       `json:"failures,omitzero"` // number of failed writes in a row
+	Dropped      *ArchiveLoss `json:"dropped,omitzero"`  // what gave way because too much waited
+	Warnings     []string     `json:"warnings,omitzero"` // about the request
+}
+
+// ArchiveLoss counts what is missing in an archive.
+type ArchiveLoss struct {
+	Executions   uint64    `json:"executions,omitzero"`
+	AuditEntries uint64    `json:"audit_entries,omitzero"`
+	From         time.Time `json:"from,omitzero"` // time of the earliest
+	To           time.Time `json:"to,omitzero"`   // time of the latest
+}

@@ -22,7 +22,7 @@ func addCommands(root *cobra.Command) {
 	under("Daily work", statusCommand(), topCommand(), jobCommand(), executionCommand(), logsCommand(), bookingCommand(), upcomingCommand(), rehearseCommand(),
 		pauseCommand(), resumeCommand(), calendarCommand(), resourceCommand())
 	under("Teams", scopeCommand(), tokenCommand(), secretCommand(), auditCommand(), loginCommand(), logoutCommand(), whoamiCommand())
-	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(), raftCommand(), snapshotCommand(), recordingCommand(), notifyCommand(),
+	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(), raftCommand(), snapshotCommand(), archiveCommand(), recordingCommand(), notifyCommand(),
 		keygenCommand(), tlsCommand())
 	under("Tools", mcpCommand(), benchCommand(), docCommand(), versionCommand())
 	root.SetHelpCommandGroupID("Tools")

@@ -174,6 +174,21 @@ groups:
           summary: "{{ $labels.job }} could not deliver a notification"
           description: Search the leader's log for "notification" to find the job and the reason.
 
+      - alert: OrreryArchiveFailing
+        expr: max by (job) (orrery_archive_failing) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} cannot write to its archive"
+          description: Jobs run as ever, and their history waits. `orrery archive get` shows the cause.
+
+      - alert: OrreryArchiveLosingHistory
+        expr: max by (job) (orrery_archive_outbox_used_ratio) > 0.8 or max by (job) (increase(orrery_archive_rows_dropped_total[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} is running out of room for the history that waits for its archive"
+          description: Once it is full, the oldest executions are dropped. Repair the archive, or set another with `orrery archive set`.
+
       - alert: OrreryScheduleUnreadable
         expr: sum by (job) (increase(orrery_schedules_unreadable_total[15m])) > 0
         labels: {severity: critical}

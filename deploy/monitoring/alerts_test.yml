@@ -268,6 +268,15 @@ tests:
       - {series: 'orrery_notifications_dropped_total{job="orrery", instance="s1:8080"}', values: '7x4 _ _ 0x20'}
     promql_expr_test:
       - {eval_time: 20m, expr: 'ALERTS{alertname="OrreryNotificationsDropped", alertstate="firing"}', exp_samples: []}
+  # the archive is away for five minutes, and then for long
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_archive_failing{job="orrery", instance="s1:8080"}', values: '1x5 0x4 1x30'}
+      - {series: 'orrery_archive_outbox_used_ratio{job="orrery", instance="s1:8080"}', values: '0.1x34 0.9x5'}
+    promql_expr_test:
+      - {eval_time: 20m, expr: 'ALERTS{alertname=~"OrreryArchive.*", alertstate="firing"}', exp_samples: []}
+      - {eval_time: 30m, expr: 'ALERTS{alertname=~"OrreryArchive.*", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryArchiveFailing", alertstate="firing", severity="warning", job="orrery"}', value: 1}]}
+      - {eval_time: 38m, expr: 'ALERTS{alertname="OrreryArchiveLosingHistory", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryArchiveLosingHistory", alertstate="firing", severity="critical", job="orrery"}', value: 1}]}
   # a schedule cannot be read
   - interval: 1m
     input_series:

@@ -18262,6 +18262,8 @@ type ArchiveState struct {
 	LastUrl       string                 `protobuf:"bytes,14,opt,name=last_url,json=lastUrl,proto3" json:"last_url,omitempty"`        // that is or was set
 	Began         uint64                 `protobuf:"varint,15,opt,name=began,proto3" json:"began,omitempty"`                          // the rows up to this number went to another url
 	Copy          *HistoryCopy           `protobuf:"bytes,16,opt,name=copy,proto3" json:"copy,omitempty"`                             // absent: the history from before the setting is in the outbox, or written
+	Failures      uint64                 `protobuf:"varint,17,opt,name=failures,proto3" json:"failures,omitempty"`                    // of writes, in a row
+	DroppedNs     int64                  `protobuf:"varint,18,opt,name=dropped_ns,json=droppedNs,proto3" json:"dropped_ns,omitempty"` // when a row last gave way
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -18406,6 +18408,20 @@ func (x *ArchiveState) GetCopy() *HistoryCopy {
 		return x.Copy
 	}
 	return nil
+}
+
+func (x *ArchiveState) GetFailures() uint64 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetDroppedNs() int64 {
+	if x != nil {
+		return x.DroppedNs
+	}
+	return 0
 }
 
 // HistoryCopy is the progress of copying the state's history into the outbox. A record is copied if its archive_row
@@ -21057,7 +21073,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fArchiveLocation\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1a\n" +
 	"\bendpoint\x18\x02 \x01(\tR\bendpoint\x12\x16\n" +
-	"\x06region\x18\x03 \x01(\tR\x06region\"\xfc\x03\n" +
+	"\x06region\x18\x03 \x01(\tR\x06region\"\xb7\x04\n" +
 	"\fArchiveState\x126\n" +
 	"\blocation\x18\x01 \x01(\v2\x1a.orrery.v1.ArchiveLocationR\blocation\x12\x19\n" +
 	"\blast_row\x18\x02 \x01(\x04R\alastRow\x12\x18\n" +
@@ -21077,7 +21093,10 @@ const file_orrery_proto_rawDesc = "" +
 	"written_ns\x18\r \x01(\x03R\twrittenNs\x12\x19\n" +
 	"\blast_url\x18\x0e \x01(\tR\alastUrl\x12\x14\n" +
 	"\x05began\x18\x0f \x01(\x04R\x05began\x12*\n" +
-	"\x04copy\x18\x10 \x01(\v2\x16.orrery.v1.HistoryCopyR\x04copy\"e\n" +
+	"\x04copy\x18\x10 \x01(\v2\x16.orrery.v1.HistoryCopyR\x04copy\x12\x1a\n" +
+	"\bfailures\x18\x11 \x01(\x04R\bfailures\x12\x1d\n" +
+	"\n" +
+	"dropped_ns\x18\x12 \x01(\x03R\tdroppedNs\"e\n" +
 	"\vHistoryCopy\x12\x12\n" +
 	"\x04next\x18\x01 \x01(\tR\x04next\x12#\n" +
 	"\rdropped_after\x18\x02 \x01(\x04R\fdroppedAfter\x12\x1d\n" +

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // measure adds metrics of the member's parts.
@@ -89,6 +90,12 @@ func (m *member) measureState(set observe.Set) {
 		set("orrery_schedule_paused", "1 while the schedule of the cluster is paused.", false, observe.Flag(status.GetPaused()))
 		set("orrery_notifications_waiting", "Notifications waiting to be delivered.", false, float64(status.GetNotifications()))
 		set("orrery_writes_paused", "1 while changes of jobs are paused.", false, observe.Flag(status.GetWritesPaused()))
+		archive := status.GetArchive()
+		set("orrery_archive_failing", "1 while executions and audit entries cannot be written to the archive.", false, observe.Flag(archive.GetError() != ""))
+		set("orrery_archive_rows_waiting", "Executions and audit entries that wait for the archive.", false, float64(archive.GetRows()))
+		set("orrery_archive_outbox_used_ratio", "Share of the room for them that is used; at 1, the oldest are dropped.", false, float64(archive.GetBytes())/store.ArchiveOutboxBytes)
+		set("orrery_archive_rows_dropped_total", "Executions and audit entries that the archive lacks because too many waited.", true,
+			float64(archive.GetDropped().GetExecutions()+archive.GetDropped().GetAuditEntries()))
 	}
 }
 

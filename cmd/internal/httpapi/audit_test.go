@@ -217,9 +217,9 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true, "pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
 		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true, "releaseExecution": true, "retryExecution": true, "markDone": true,
 		"putScope": true, "deleteScope": true, "createToken": true, "revokeToken": true, "revokeTokens": true,
-		"book": true,
+		"book": true, "setArchive": true, "flushArchive": true, "deleteArchive": true,
 	}
-	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "listDropped": true, "listTokens": true, "recording": true, "planRestore": true} // privileged, but read-only
+	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "listDropped": true, "listTokens": true, "recording": true, "planRestore": true, "getArchive": true} // privileged, but read-only
 	for id, noted := range httpapi.AuditActions() {
 		if known := byChange[id] || reads[id]; known == (noted != "") {
 			t.Errorf("%s is noted as %q", id, noted)

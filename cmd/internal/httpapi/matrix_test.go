@@ -248,6 +248,14 @@ const (
 var (
 	spare     = applying(spareJob)
 	failed    = func(w *teams, r room) string { return w.failed[r] }
+	aFolder   = func(w *teams, _ room) string { return w.t.TempDir() }
+	anArchive = func(w *teams, r room) string { // not through the API, which refuses because a server is gone
+		set := &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "file://" + aFolder(w, r)}}
+		if _, err := w.a.Ask(context.Background(), &orrerypb.Request{Body: &orrerypb.Request_SetArchive{SetArchive: set}}); err != nil {
+			w.t.Fatal(err)
+		}
+		return ""
+	}
 	justFails = sending("POST", "/v1/jobs/%-fails?wait=1m", "")
 )
 
@@ -257,6 +265,7 @@ var cells = map[string]cell{
 	"definitionsSchema": {}, "provider": {}, "beginLogin": {}, "finishLogin": {},
 	"metrics": {}, "variables": {}, "profile": {}, "agent": {}, "members": {}, "status": {}, "overview": {}, "leader": {}, "isLeader": {}, "peers": {},
 	"leave": {}, "join": {}, "transferLeadership": {}, "getConfig": {}, "putConfig": {body: "{}"}, "snapshot": {}, "restoreSnapshot": {}, "planRestore": {},
+	"getArchive": {}, "setArchive": {body: `{"url":"file://$id"}`, prepare: aFolder, futile: true}, "flushArchive": {prepare: anArchive}, "deleteArchive": {prepare: anArchive},
 	"removeMember": {path: "/v1/members/gone"}, "removePeer": {path: "/v1/raft/peers/gone"},
 	"drainMember": {path: "/v1/members/a/drain"}, "undrainMember": {path: "/v1/members/a/drain"}, "chooseState": {path: "/v1/members/a/choose-state"},
 	"recording": {path: "/v1/members/a/recording"}, "saveRecording": {path: "/v1/members/a/recording/file"},

@@ -177,6 +177,7 @@ func responseHeaders(op operation) map[string]*huma.Header {
 var bodyTypes = map[bodyKind]reflect.Type{
 	bodyConfig: typeOf[api.ClusterConfig](), bodySecret: typeOf[api.SecretValue](), bodyBulk: typeOf[api.Bulk](), bodyMove: typeOf[api.Moving](),
 	bodyLogin: typeOf[api.Login](), bodyLoginStart: typeOf[api.LoginStart](), bodyNamed: typeOf[api.Named](), bodyBackfill: typeOf[api.Backfill](), bodyToken: typeOf[api.TokenRequest](),
+	bodyArchive:  typeOf[api.ArchiveLocation](),
 	bodyExchange: typeOf[api.Exchange](), bodyAcknowledge: typeOf[api.Acknowledge](), bodyJob: typeOf[api.Job](), bodyJobs: typeOf[api.Declaration](), bodyOptionalJobs: typeOf[api.Declaration](),
 }
 

@@ -12,7 +12,7 @@ import (
 
 // operations is the whole API.
 var operations = slices.Concat(
-	pageRoutes, processRoutes, memberRoutes, raftRoutes, snapshotRoutes, statusRoutes, attentionRoutes, settingsRoutes, auditRoutes, eventRoutes,
+	pageRoutes, processRoutes, memberRoutes, raftRoutes, snapshotRoutes, statusRoutes, attentionRoutes, settingsRoutes, archiveRoutes, auditRoutes, eventRoutes,
 	sessionRoutes, loginRoutes, tokenRoutes, pipelineRoutes, secretRoutes,
 	jobRoutes, jobListRoutes, jobWriteRoutes, listRoutes, restoreRoutes, scheduleRoutes, calendarRoutes, pauseRoutes, rehearsalRoutes,
 	runRoutes, testRunRoutes, executionRoutes, outputRoutes, whyRoutes, bookingRoutes, backfillRoutes, pingRoutes(),
@@ -78,6 +78,7 @@ const (
 	bodyBackfill              // jobs and dates
 	bodyOutput                // of a run elsewhere
 	bodyAcknowledge           // a note, and for how long
+	bodyArchive               // where the archive is
 	bodyExchange              // the ID token of a CI system
 	bodyToken                 // what a new token may do
 	bodyHolidays              // a file in iCalendar, JSON or CSV

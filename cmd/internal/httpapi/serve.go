@@ -27,6 +27,10 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // be reachable by anyone else.
 func (a *API) Members() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == archiveTestPath {
+			a.serveArchiveTest(w, r)
+			return
+		}
 		if r.URL.Path == withheldPath {
 			w.Header().Set("Content-Type", "application/json")
 			_ = json.NewEncoder(w).Encode(a.opts.Withheld) // fails only if the other member disconnected

@@ -15,6 +15,39 @@ export interface Agent {
   tags: Record<string, string>;
 }
 
+export interface Archive {
+  /** empty if the cluster has no archive */
+  url: string;
+  endpoint?: string;
+  region?: string;
+  /** number of executions and audit entries that are not written yet */
+  waiting: number;
+  /** their size in the servers' memory */
+  waiting_bytes: number;
+  /** what waited at the latest flush, or the history from before the setting, is still being written */
+  flushing?: boolean;
+  /** when the latest file was written */
+  written_at?: string;
+  /** why the last write failed; it is retried without end */
+  error?: string;
+  failing_since?: string;
+  /** number of failed writes in a row */
+  failures?: number;
+  /** what gave way because too much waited */
+  dropped?: ArchiveLoss | null;
+  /** about the request */
+  warnings?: Array<string>;
+}
+
+export interface ArchiveLoss {
+  executions: number;
+  audit_entries: number;
+  /** time of the earliest */
+  from: string;
+  /** time of the latest */
+  to: string;
+}
+
 export interface Attempt {
   n: number;
   node_name: string;

@@ -118,7 +118,7 @@ func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 		s.Problem("%s", standing.Bugs)
 	}
 	r.addMembers(c, &s, standing.TooOld)
-	checks := []check{addCatalog, addDropped, addResources, addFills, addNext, r.addAttention(forOverview), addOpen, addOrphans, addEarly, addBothSides, r.addScopes}
+	checks := []check{addCatalog, addDropped, addResources, addFills, addOutbox, addNext, r.addAttention(forOverview), addOpen, addOrphans, addEarly, addBothSides, r.addScopes}
 	if !forOverview { // which is built every second
 		checks = append(checks, r.addSuspects)
 	}

@@ -132,7 +132,7 @@ const pageSize = 15;
 /** words are the verbs of the audit log. */
 const words = /** @type {Record<string, string>} */ ({
   create_job: "created", update_job: "changed", delete_job: "deleted", detach_job: "detached", enable_job: "enabled", disable_job: "disabled", run_job: "ran", test_job: "started a test run of", backfill_job: "backfilled", book_job: "booked", move_out: "moved", acknowledge: "acknowledged", unacknowledge: "withdrew the acknowledgement of", rerun_early: "repeated the early runs of", clear_history: "cleared the history of", cancel_execution: "cancelled",
-  pause_schedule: "paused the schedule", resume_schedule: "resumed the schedule", pause_writes: "paused job changes", resume_writes: "resumed job changes", set_config: "changed the settings",
+  pause_schedule: "paused the schedule", resume_schedule: "resumed the schedule", pause_writes: "paused job changes", resume_writes: "resumed job changes", set_config: "changed the settings", set_archive: "set the archive", flush_archive: "flushed the archive", delete_archive: "turned off the archive",
   put_calendar: "saved the calendar", delete_calendar: "deleted the calendar", put_pause: "saved the pause", delete_pause: "deleted the pause", resume_pause: "ended the pause", cancel_backfill: "cancelled the backfill of",
   put_resource: "saved the resource", delete_resource: "deleted the resource", release_execution: "released", retry_execution: "retried", mark_done: "marked as done", cancel_booking: "cancelled a booking of",
   set_secret: "set the secret", remove_secret: "removed the secret", leave: "made a member leave", join: "made a member rejoin", drain_member: "drained", undrain_member: "undrained", remove_member: "removed the member", remove_server: "removed the raft server",

@@ -1,0 +1,60 @@
+package api
+
+import (
+	"time"
+
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// ArchiveLocation is the request to set the archive.
+type ArchiveLocation struct {
+	URL      string `json:"url" doc:"s3://BUCKET/PREFIX, or file:///FOLDER for a folder that all servers share"`
+	Endpoint string `json:"endpoint,omitempty" doc:"address of the S3 server, such as https://s3.example.com. Default: Amazon S3"`
+	Region   string `json:"region,omitempty" doc:"region of the bucket. Default: the servers' AWS_REGION, or what the S3 server says"`
+}
+
+// Archive is the archive's setting, and how far it is written. A row is an execution or an audit entry.
+type Archive struct {
+	URL      string `json:"url" doc:"empty if the cluster has no archive"`
+	Endpoint string `json:"endpoint,omitempty"`
+	Region   string `json:"region,omitempty"`
+
+	Waiting      uint64    `json:"waiting" doc:"number of executions and audit entries that are not written yet"`
+	WaitingBytes int64     `json:"waiting_bytes" doc:"their size in the servers' memory"`
+	Flushing     bool      `json:"flushing,omitempty" doc:"what waited at the latest flush, or the history from before the setting, is still being written"`
+	WrittenAt    time.Time `json:"written_at,omitzero" doc:"when the latest file was written"`
+
+	Error        string    `json:"error,omitempty" doc:"why the last write failed; it is retried without end"`
+	FailingSince time.Time `json:"failing_since,omitzero"`
+	Failures     uint64    `json:"failures,omitempty" doc:"number of failed writes in a row"`
+
+	Dropped *ArchiveLoss `json:"dropped,omitempty" doc:"what gave way because too much waited"`
+
+	Warnings []string `json:"warnings,omitempty" doc:"about the request"`
+}
+
+// ArchiveLoss counts what is missing in an archive.
+type ArchiveLoss struct {
+	Executions   uint64    `json:"executions"`
+	AuditEntries uint64    `json:"audit_entries"`
+	From         time.Time `json:"from" doc:"time of the earliest"`
+	To           time.Time `json:"to" doc:"time of the latest"`
+}
+
+// FromArchive converts the state of the archive, which may be nil.
+func FromArchive(a *orrerypb.ArchiveState) Archive {
+	at := a.GetLocation()
+	if at == nil {
+		return Archive{}
+	}
+	archive := Archive{
+		URL: at.Url, Endpoint: at.Endpoint, Region: at.Region,
+		Waiting: a.Rows, WaitingBytes: a.Bytes, Flushing: a.Copy != nil || a.Rows > 0 && a.Written < a.Flush, WrittenAt: wire.Time(a.WrittenNs),
+		Error: a.Error, FailingSince: wire.Time(a.FailingNs), Failures: a.Failures,
+	}
+	if gap := a.Dropped; gap != nil {
+		archive.Dropped = &ArchiveLoss{gap.Executions, gap.AuditEntries, wire.Time(gap.FromNs), wire.Time(gap.ToNs)}
+	}
+	return archive
+}
