@@ -53,7 +53,7 @@ func (c *transaction) noteEarly(j *job) bool {
 
 // markEarly marks the executions of a job whose due times are ahead.
 func (c *transaction) markEarly(j *job) {
-	for _, id := range append(openIDs(c.t, j.Uid), pastIDs(c.t, j.Uid)...) {
+	for _, id := range append(openIDs(c.t, j.Uid), keptIDs(c.t, j.Uid)...) {
 		if x := c.execution(id); hasDueTime(x) && max(x.DueNs, x.SkippedToNs) > c.at {
 			x.Early = true
 			c.save(x)

@@ -256,71 +256,17 @@ func extendsSkip(last, x *orrerypb.ExecutionRecord) bool {
 		x.Reason == last.Reason && x.Blocker == last.Blocker && x.Pause == last.Pause && x.JobVersion == last.JobVersion
 }
 
-// trim cuts a job's history to its limit. The history of a deleted job only expires.
-func (c *transaction) trim(j *job) {
-	if c.setSkipsApart(j); j.Moved && !j.Deleted {
-		c.trimInScope(j)
-		return
-	}
-	for !j.Deleted && !c.s.noHistory {
-		id, ok := c.surplus(j)
-		if !ok {
-			return
-		}
-		c.drop(c.execution(id))
-	}
-}
-
-// trimInScope is trim for a job that has moved. What it has left in other scopes does not count, and only expires.
-func (c *transaction) trimInScope(j *job) {
-	elsewhere := func(id uint64) bool { return c.scopeOfExecution(id) != j.Scope }
-	runs, skips := slices.DeleteFunc(allIDs(c.t, pastPrefix(j.Uid)), elsewhere), slices.DeleteFunc(allIDs(c.t, skipPrefix(j.Uid)), elsewhere)
-	if j.Open == 0 && j.Kept == uint64(len(runs)+len(skips)) {
-		j.Moved = false
-		c.saveJob(j)
-	}
-	history := int(runsKept(j.def))
-	for _, id := range slices.Concat(runs[:max(0, len(runs)-history)], skips[:max(0, len(skips)-min(history, skipsKept))]) {
-		if id != j.LastFailure {
-			c.drop(c.execution(id))
-		}
-	}
-}
-
-// runsKept returns how many runs a job keeps besides its latest failure: 0 with [orrery.NoHistory].
-func runsKept(def *Definition) uint64 { return uint64(max(def.Job.History, 0)) }
-
-// surplus returns the oldest closed execution of a job beyond its limit.
-func (c *transaction) surplus(j *job) (id uint64, ok bool) {
-	history := runsKept(j.def)
-	switch {
-	case c.s.knobs["skips-push-runs"] && j.Kept > history && j.Kept > j.SkipsKept:
-		return firstID(c.t, pastPrefix(j.Uid))
-	case j.SkipsKept > min(history, skipsKept):
-		return firstID(c.t, skipPrefix(j.Uid))
-	}
-	c.t.scan(pastPrefix(j.Uid), "", func(key, _ string) bool {
-		id = lastNumber(key)
-		spared := id == j.LastFailure && !c.s.knobs["successes-push-failure"]
-		if spared {
-			history++ // kept in addition to later ones
-		}
-		return spared
-	})
-	return id, j.Kept-j.SkipsKept > history
-}
-
 // clearHistory deletes the closed executions of a job and resets its counters and latest
 // outcomes. Open executions stay, and count when they end. Those of a former scope stay too,
 // unless the author may write there.
 //
-// Its cost is bounded by the job's history limit, like that of an edit that shortens the history.
+// Its cost is bounded by the limits of the job's history, like that of an edit that shortens the history.
 func (c *transaction) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Answer {
 	j := c.jobNamed(command.Job)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}
-	past := slices.DeleteFunc(pastIDs(c.t, j.Uid), func(id uint64) bool {
+	past := slices.DeleteFunc(keptIDs(c.t, j.Uid), func(id uint64) bool {
 		return c.raisedTo(versionReach) && !c.rights.May(orrery.RoleWrite, c.scopeOfExecution(id)) && !c.s.knobs["clear-reaches-all"]
 	})
 	if len(past) == 0 && !hasCounts(j) {

@@ -20,11 +20,7 @@ type indexKey struct{ key, value string }
 // executions need none.
 func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 	if x.Outcome != uint32(orrery.OutcomeNone) {
-		key := pastKey
-		if x.Skips > 0 {
-			key = skipKey
-		}
-		return []indexKey{{key: key(x.Uid, x.Id)}, {key: closedKey(x.ClosedNs, x.Id)}}
+		return []indexKey{{key: historyPrefix(x) + number(x.Id)}, {key: closedKey(x.ClosedNs, x.Id)}}
 	}
 	keys := make([]indexKey, 0, 4)
 	keys = append(keys, indexKey{key: openKey(x.Uid, x.JobVersion, x.Id)})
@@ -46,6 +42,19 @@ func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 		}
 	}
 	return appendTimers(appendUses(keys, x, def), x, def)
+}
+
+// historyPrefix returns the part of its job's history that a closed execution is in.
+func historyPrefix(x *orrerypb.ExecutionRecord) string {
+	switch {
+	case x.Aside && x.Skips > 0:
+		return asideSkipPrefix(x.Uid)
+	case x.Aside:
+		return asideRunPrefix(x.Uid)
+	case x.Skips > 0:
+		return skipPrefix(x.Uid)
+	}
+	return pastPrefix(x.Uid)
 }
 
 // appendTimers adds the timers of an open execution.
@@ -116,11 +125,15 @@ func after(at, span int64) int64 {
 }
 
 // share is an execution's contribution to the counters of its job.
-type share struct{ open, waiting, awaiting, held, serial, serialWaiting, backfills, backfillsWaiting, bookedAhead, kept, skips uint64 }
+type share struct{ open, waiting, awaiting, held, serial, serialWaiting, backfills, backfillsWaiting, bookedAhead, kept, skips, runsAside, skipsAside uint64 }
 
 func shareOf(x *orrerypb.ExecutionRecord) share {
 	if x.Outcome != uint32(orrery.OutcomeNone) {
-		return share{kept: 1, skips: min(x.Skips, 1)}
+		s := share{kept: 1, skips: min(x.Skips, 1)}
+		if x.Aside {
+			s.runsAside, s.skipsAside = 1-s.skips, s.skips
+		}
+		return s
 	}
 	s := share{open: 1}
 	if waitsInLane(x) {
@@ -155,6 +168,8 @@ func (s share) apply(j *orrerypb.JobState, before share) {
 	j.BookedAhead += s.bookedAhead - before.bookedAhead
 	j.Kept += s.kept - before.kept
 	j.SkipsKept += s.skips - before.skips
+	j.RunsAside += s.runsAside - before.runsAside
+	j.SkipsAside += s.skipsAside - before.skipsAside
 }
 
 // stateOf returns the state of an execution.

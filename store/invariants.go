@@ -319,6 +319,7 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 	counted := share{
 		open: j.Open, waiting: j.Waiting, awaiting: j.Awaiting, held: j.Held, serial: j.Serial, serialWaiting: j.SerialWaiting,
 		backfills: j.Backfills, backfillsWaiting: j.BackfillsWaiting, bookedAhead: j.BookedAhead, kept: j.Kept, skips: j.SkipsKept,
+		runsAside: j.RunsAside, skipsAside: j.SkipsAside,
 	}
 	a.must(counted == a.shares[j.Uid], "job %q counts %+v, and has %+v", j.Name, counted, a.shares[j.Uid])
 	a.must(j.Outbox == a.rows[j.Uid], "job %q counts %d chain decisions, and has %d", j.Name, j.Outbox, a.rows[j.Uid])
@@ -372,7 +373,7 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 // checkHistory checks that runs and skips are stored separately, that the latest failure is
 // kept, and that the job's references to its latest ones are right.
 func (a *checker) checkHistory(j *orrerypb.JobState, def *Definition) {
-	history := runsKept(def)
+	history := a.s.runsKept(def)
 	own := func(prefix string) []uint64 { // the limits are for these
 		return slices.DeleteFunc(allIDs(a.t, prefix), func(id uint64) bool { return j.Moved && loadExecution(a.t, id).GetScope() != j.Scope })
 	}
@@ -385,6 +386,9 @@ func (a *checker) checkHistory(j *orrerypb.JobState, def *Definition) {
 		history++
 	}
 	a.must(uint64(len(runs)) <= history, "job %q keeps %d runs of %d", j.Name, len(runs), history)
+	for _, prefix := range []string{asideRunPrefix(j.Uid), asideSkipPrefix(j.Uid)} {
+		a.must(uint64(len(own(prefix))) <= a.s.asideLimit(def), "job %q has set too many executions aside in %s", j.Name, prefix)
+	}
 	a.must(j.SkipsKept <= j.SkipCount, "job %q keeps %d records of %d skips", j.Name, j.SkipsKept, j.SkipCount)
 	if j.LastFailure != 0 {
 		x := loadExecution(a.t, j.LastFailure)
@@ -592,5 +596,6 @@ func (s share) plus(o share) share {
 		open: s.open + o.open, waiting: s.waiting + o.waiting, awaiting: s.awaiting + o.awaiting, held: s.held + o.held,
 		backfills: s.backfills + o.backfills, backfillsWaiting: s.backfillsWaiting + o.backfillsWaiting,
 		serial: s.serial + o.serial, serialWaiting: s.serialWaiting + o.serialWaiting, bookedAhead: s.bookedAhead + o.bookedAhead, kept: s.kept + o.kept, skips: s.skips + o.skips,
+		runsAside: s.runsAside + o.runsAside, skipsAside: s.skipsAside + o.skipsAside,
 	}
 }

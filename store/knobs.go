@@ -18,6 +18,7 @@ var Knobs = orrery.Knobs{
 	{Name: "forget-starts", Component: "Store", Breaks: "jobs that are due when a machine starts run repeatedly for one start"},
 	{Name: "no-overlap-check", Component: "Store", Breaks: "an execution may start while others of its job run, whatever the overlap policy"},
 	{Name: "skips-push-runs", Component: "Store", Breaks: "skipped executions push runs out of their job's history"},
+	{Name: "failures-not-set-aside", Component: "Store", Breaks: "a job without a history limit loses its failures after 100 later runs"},
 	{Name: "successes-push-failure", Component: "Store", Breaks: "the latest failure drops out of its job's history like any other run"},
 	{Name: "forget-trouble", Component: "Store", Breaks: "the recovery of a job is not reported"},
 	{Name: "ephemeral-goes-on", Component: "Store", Breaks: "an ephemeral job is due again after it has succeeded"},

@@ -20,6 +20,10 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 	for i := 1; i <= 11; i++ {
 		piling += fmt.Sprintf("at %ds\n fire a fires=%[1]ds next=%ds\n", i, i+1)
 	}
+	displaced := "raise-version 7\n put a\n run a\n work 1 fail\n"
+	for i := 2; i <= 102; i++ {
+		displaced += fmt.Sprintf("run a\n work %d fail\n", i)
+	}
 	tests := map[string]struct {
 		commands string
 		notices  string
@@ -40,6 +44,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"no-overlap-check":       {"put a overlap=skip\n run a\n run a", invariants},
 		"skips-push-runs":        {"raise-version 3\n put a overlap=skip history=1\n run a\n assign 1 on=m1\n done 1 fail\n run a\n run a\n executions", script},
 		"successes-push-failure": {"raise-version 3\n put a history=1\n run a\n assign 1 on=m1\n done 1 fail\n run a\n assign 2 on=m1\n done 2 ok\n executions", script},
+		"failures-not-set-aside": {displaced + "executions", script},
 		"forget-trouble":         {"raise-version 5\n put a when=failure,recovery after=http://h/a\n run a\n assign 1 on=m1\n done 1 fail\n run a\n assign 2 on=m1\n done 2 ok\n notes", script},
 		"ephemeral-goes-on":      {"raise-version 3\n put a ephemeral next=10s\n run a\n assign 1 on=m1\n done 1 ok\n jobs", script},
 		"expiry-deletes":         {"raise-version 3\n put a expires=10s\n at 1h\n forget expired=a", script},

@@ -12,6 +12,8 @@ import (
 type ledger struct {
 	table    *table
 	accounts map[string]*account // by owner; none is empty
+
+	ranks map[string]*btree.Set[string] // if the table is ranked: by scope, the number of each owner's rows and its name
 }
 
 // A table is some of the records in a key space.
@@ -19,6 +21,9 @@ type table struct {
 	space string
 	read  func(key, value string) (r row, belongs bool)
 }
+
+// isRanked reports whether the ledger can name the owner with most rows. Each owner is then a number and a scope.
+func (l *ledger) isRanked() bool { return l.table == routineTable }
 
 // row is what a ledger knows of a record.
 type row struct {
@@ -46,7 +51,7 @@ func (t *tx) ledger(of *table) *ledger {
 }
 
 func newLedger(t *tx, of *table) *ledger {
-	l := &ledger{table: of, accounts: map[string]*account{}}
+	l := &ledger{table: of, accounts: map[string]*account{}, ranks: map[string]*btree.Set[string]{}}
 	t.scan(of.space, "", func(key, value string) bool {
 		l.enter(key, value, 1)
 		return true
@@ -73,6 +78,9 @@ func (l *ledger) enter(key, value string, sign int64) {
 		a = new(account)
 		l.accounts[r.owner] = a
 	}
+	if l.isRanked() {
+		l.rerank(r.owner, a.rows, a.rows+sign)
+	}
 	a.rows, a.size = a.rows+sign, a.size+sign*r.size
 	switch {
 	case a.rows == 0:
@@ -82,6 +90,34 @@ func (l *ledger) enter(key, value string, sign int64) {
 	case r.age != "":
 		a.byAge.Insert(r.age)
 	}
+}
+
+// rerank moves an owner whose number of rows has changed.
+func (l *ledger) rerank(owner string, from, to int64) {
+	scope := owner[len(number(0)):]
+	if l.ranks[scope] == nil {
+		l.ranks[scope] = new(btree.Set[string])
+	}
+	rank := l.ranks[scope]
+	if rank.Delete(number(uint64(from)) + owner); to > 0 {
+		rank.Insert(number(uint64(to)) + owner)
+	} else if rank.Len() == 0 {
+		delete(l.ranks, scope)
+	}
+}
+
+// longest returns the account with most rows in some scopes of a ranked table, or nil.
+func (l *ledger) longest(includes func(scope string) bool) *account {
+	most := ""
+	for scope, rank := range l.ranks {
+		if last, _ := rank.Max(); last > most && includes(scope) {
+			most = last
+		}
+	}
+	if most == "" {
+		return nil
+	}
+	return l.accounts[most[len(number(0)):]]
 }
 
 // size returns how much an owner has.

@@ -98,7 +98,7 @@ type eachExecution func(descending bool, fn func(x *lazyExecution) bool)
 func (q query) executionsOf(req *orrerypb.ListExecutionsRequest) (each eachExecution, total int, err error) {
 	switch {
 	case req.Job == "" && !req.Open && req.Real:
-		return q.allRuns, q.s.kv.count(execSpace) - q.s.kv.count(skipSpace), nil
+		return q.allRuns, q.s.kv.count(execSpace) - q.s.kv.count(skipSpace) - q.s.kv.count(asideSkipSpace), nil
 	case req.Job == "" && !req.Open:
 		return q.allExecutions, q.s.kv.count(execSpace), nil
 	}
@@ -123,7 +123,7 @@ func (q query) idsOf(req *orrerypb.ListExecutionsRequest) (ids []uint64, err err
 		}
 		ids = openIDs(q.t, uid)
 		if !req.Open {
-			ids = append(ids, pastIDs(q.t, uid)...)
+			ids = append(ids, keptIDs(q.t, uid)...)
 		}
 	}
 	slices.Sort(ids)

@@ -111,9 +111,14 @@ func openIDs(t *tx, uid uint64) []uint64 {
 	return ids
 }
 
-// pastIDs returns the closed executions of a job: runs, oldest first, then skips.
+// pastIDs returns the latest closed executions of a job, without those set aside: runs, oldest first, then skips.
 func pastIDs(t *tx, uid uint64) []uint64 {
 	return append(allIDs(t, pastPrefix(uid)), allIDs(t, skipPrefix(uid))...)
+}
+
+// keptIDs returns all closed executions of a job, in no order.
+func keptIDs(t *tx, uid uint64) []uint64 {
+	return slices.Concat(allIDs(t, asideRunPrefix(uid)), allIDs(t, asideSkipPrefix(uid)), pastIDs(t, uid))
 }
 
 // edge is a set of the ways in which one job depends on another.
@@ -204,6 +209,8 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  open/<uid>/<version>/<id>        executions not closed
 //	  past/<uid>/<id>                  closed executions of a job, except skips
 //	  skip/<uid>/<id>                  skipped executions; before version 3 they are in past
+//	  aside/<uid>/<id>                 runs that are set aside; they are not in past
+//	  missed/<uid>/<id>                skips that are set aside; they are not in skip
 //	  closed/<time>/<id>               closed executions of all jobs, by end
 //	  queue/<uid>/<lane>/<id>          executions that wait for their turn; in the lane w, by date
 //	  ready/<turn>                     executions that wait for members
@@ -257,6 +264,8 @@ const (
 	openSpace       = "open/"
 	pastSpace       = "past/"
 	skipSpace       = "skip/"
+	asideRunSpace   = "aside/"
+	asideSkipSpace  = "missed/"
 	closedSpace     = "closed/"
 	queueSpace      = "queue/"
 	readySpace      = "ready/"
@@ -367,8 +376,12 @@ func pastPrefix(uid uint64) string { return pastSpace + number(uid) + "/" }
 // skipPrefix is the key prefix of its skips.
 func skipPrefix(uid uint64) string { return skipSpace + number(uid) + "/" }
 
-func pastKey(uid, id uint64) string          { return pastPrefix(uid) + number(id) }
-func skipKey(uid, id uint64) string          { return skipPrefix(uid) + number(id) }
+// asideRunPrefix is the key prefix of the runs that it has set aside.
+func asideRunPrefix(uid uint64) string { return asideRunSpace + number(uid) + "/" }
+
+// asideSkipPrefix is like asideRunPrefix, for skips.
+func asideSkipPrefix(uid uint64) string { return asideSkipSpace + number(uid) + "/" }
+
 func closedKey(at int64, id uint64) string   { return closedSpace + instant(at) + "/" + number(id) }
 func lanePrefix(uid uint64, l string) string { return queueSpace + number(uid) + "/" + l + "/" }
 

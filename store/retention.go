@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -103,7 +104,37 @@ func (s *State) surplusHistory(t *tx, f *orrerypb.Forget) (id uint64, ok bool) {
 	if !ok {
 		return 0, false
 	}
+	if timeOf(closedSpace, key) >= f.ClosedBeforeNs && s.meta.Version >= versionKeptByAge {
+		key = cmp.Or(s.nextRoutine(t, lastNumber(key)), key)
+	}
 	return lastNumber(key), true
+}
+
+var (
+	executionUID    = fieldOf((*orrerypb.ExecutionRecord)(nil), "uid")
+	executionMissed = fieldOf((*orrerypb.ExecutionRecord)(nil), "missed")
+)
+
+// routineTable has the closed executions that are no failure, miss or repair, by job and scope. Skips count as older
+// than all runs.
+var routineTable = &table{execSpace, func(key, value string) (row, bool) {
+	outcome := uint32(peekNumber(value, executionOutcome))
+	if outcome == 0 || isNotable(outcome, peekNumber(value, executionMissed) != 0, uint32(peekNumber(value, executionCause))) {
+		return row{}, false
+	}
+	age := ifElse(orrery.Outcome(outcome) == orrery.OutcomeSkipped, "0", "1") + key[len(execSpace):]
+	return row{number(peekNumber(value, executionUID)) + peekBytes(value, executionScope), 1, age}, true
+}}
+
+// nextRoutine returns the row of routineTable that a full history drops instead of an execution, or "": the oldest of
+// the job with most, in the same team. A job's last row stays, or no run could be looked up while failures fill the history.
+func (s *State) nextRoutine(t *tx, instead uint64) (age string) {
+	record, _ := t.get(execKey(instead))
+	team := s.teamOf(peekBytes(record, executionScope))
+	if a := t.ledger(routineTable).longest(func(scope string) bool { return s.teamOf(scope) == team }); a != nil && a.rows > 1 {
+		age, _ = a.byAge.Min()
+	}
+	return age
 }
 
 // surplusRequest is like surplusHistory, and returns the index key of a request.

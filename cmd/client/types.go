@@ -66,7 +66,7 @@ type Job struct {
 	Triggers       []Trigger                    `json:"triggers,omitzero"`        // calls, files and messages that start the job
 	Uses           map[string]Amount            `json:"uses,omitzero"`            // amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'
 	PauseAfter     int                          `json:"pause_after,omitzero"`     // pause the job after this many failures in a row; 0 is never
-	History        *int                         `json:"history,omitzero"`         // number of ended executions to keep, in addition to the latest failure
+	History        *int                         `json:"history,omitzero"`         // number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age
 	Notify         *Notify                      `json:"notify,omitzero"`          // webhooks of the job, and when to send notifications
 	Compat         string                       `json:"compat,omitzero"`          // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
 	Legacy         bool                         `json:"legacy,omitzero"`          // the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference

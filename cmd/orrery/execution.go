@@ -57,9 +57,10 @@ type executionList struct {
 }
 
 func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
+	l.output.withCSV = true
 	l.output.addFlags(cmd, true)
 	f := cmd.Flags()
-	f.IntVar(&l.query.Limit, "limit", limit, "maximum number to show; 0 shows all")
+	f.IntVar(&l.query.Limit, "limit", limit, "maximum number to show; 0 shows all, which is the default with -o csv")
 	f.BoolVar(&l.skipped, "skipped", false, "include skipped runs; consecutive ones share a record")
 	f.StringVar(&l.query.State, "state", "", "filter by state, comma-separated: "+strings.Join(executionStates, ", "))
 	f.StringVar(&l.query.Member, "member", "", "filter by the member that ran them")
@@ -85,14 +86,44 @@ func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 		return err
 	}
 	l.query.NoSkips = !l.skipped && l.query.State == "" && l.query.Reason == ""
+	if l.output.format == "csv" {
+		return l.export(cmd, c)
+	}
 	var list api.ExecutionList
 	l.output.after = func() { printOmissions(cmd.ErrOrStderr(), list) }
 	err := show(cmd, l.output, func(ctx context.Context) (_ []api.Execution, err error) {
 		list, err = c.ListExecutions(ctx, l.currentQuery())
 		return list.Executions, err
 	}, executionTable)
-	if err != nil || !l.query.NoSkips || l.output.format != "table" || l.output.watch {
+	if err == nil && l.output.format == "table" && !l.output.watch {
+		l.printHiddenSkips(cmd, c)
+	}
+	return err
+}
+
+// export writes the list as CSV.
+func (l *executionList) export(cmd *cobra.Command, c *client.Client) error {
+	if l.output.watch {
+		return usagef("--watch: expected --output table, json or yaml, not csv")
+	}
+	if !cmd.Flags().Changed("limit") {
+		l.query.Limit = 0
+	}
+	list, err := c.ListExecutions(cmd.Context(), l.currentQuery())
+	if err != nil {
 		return err
+	}
+	if err := printer.WriteCSV(cmd.OutOrStdout(), executionCSV(list.Executions)); err != nil {
+		return err
+	}
+	printOmissions(cmd.ErrOrStderr(), list)
+	l.printHiddenSkips(cmd, c)
+	return nil
+}
+
+func (l *executionList) printHiddenSkips(cmd *cobra.Command, c *client.Client) {
+	if !l.query.NoSkips {
+		return
 	}
 	switch n := l.hiddenSkips(cmd.Context(), c); n {
 	case 0:
@@ -101,7 +132,6 @@ func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 	default:
 		fmt.Fprintf(cmd.ErrOrStderr(), "not shown: %s (see --skipped)\n", printer.Plural(n, "skip record"))
 	}
-	return nil
 }
 
 // printOmissions says why a list may lack executions that match.

@@ -26,16 +26,30 @@ type outputFlags struct {
 	watch  bool
 	every  time.Duration
 	after  func() // prints notes after each result; may be nil
+
+	withCSV bool // the command also accepts csv, and writes it itself
 }
 
 // addFlags adds --output, and also --watch if the result can change.
 func (s *outputFlags) addFlags(cmd *cobra.Command, changes bool) {
-	cmd.Flags().StringVarP(&s.format, "output", "o", "table", "output format: table, json or yaml")
-	completeFlag(cmd, "output", "table", "json", "yaml")
+	cmd.Flags().StringVarP(&s.format, "output", "o", "table", "output format: "+s.describeFormats())
+	completeFlag(cmd, "output", s.formats()...)
 	if changes {
 		cmd.Flags().BoolVarP(&s.watch, "watch", "w", false, "refresh the output until interrupted")
 		cmd.Flags().DurationVar(&s.every, "every", 2*time.Second, "refresh interval of --watch")
 	}
+}
+
+func (s *outputFlags) formats() []string {
+	if s.withCSV {
+		return []string{"table", "csv", "json", "yaml"}
+	}
+	return []string{"table", "json", "yaml"}
+}
+
+func (s *outputFlags) describeFormats() string {
+	all := s.formats()
+	return strings.Join(all[:len(all)-1], ", ") + " or " + all[len(all)-1]
 }
 
 // setDefault changes the default format.
@@ -47,7 +61,7 @@ func (s *outputFlags) setDefault(cmd *cobra.Command, format string) {
 // show prints the result of fetch in the requested format, repeatedly with --watch.
 func show[T any](cmd *cobra.Command, s outputFlags, fetch func(context.Context) (T, error), tabulate func(T) printer.Table) error {
 	if s.format != "table" && s.format != "json" && s.format != "yaml" {
-		return usagef("--output %q: expected table, json or yaml", s.format)
+		return usagef("--output %q: expected %s", s.format, s.describeFormats())
 	}
 	if s.watch && s.every < 100*time.Millisecond {
 		return usagef("--every %s: expected at least 100ms", s.every)

@@ -28,12 +28,8 @@ func (j Job) ignoresTimezone(cfg ClusterConfig) bool {
 	return j.asDkron(cfg) && strings.HasPrefix(j.Schedule, "@")
 }
 
-// dkronHistory is how many executions of a job Dkron keeps.
-const dkronHistory = 100
-
 // withDkronDefaults sets unset fields to Dkron's defaults.
 func (j Job) withDkronDefaults() Job {
-	setDefault(&j.History, dkronHistory)
 	setDefault(&j.Retry.Node, RetrySame)
 	setDefault(&j.Retry.Backoff, Backoff{Initial: 500 * time.Millisecond, Max: 10 * time.Second, Jitter: -1})
 	if defaults := dkronOptions[j.Executor]; defaults != nil {

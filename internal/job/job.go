@@ -75,7 +75,7 @@ type Job struct {
 	Executor       string
 	ExecutorConfig map[string]string
 	Processors     map[string]map[string]string
-	History        int // closed executions kept; 0 is 20; or NoHistory
+	History        int // latest runs kept, or NoHistory; 0 is 100, and also keeps older failures, misses and repairs
 
 	Notify Notify
 
@@ -129,7 +129,7 @@ const (
 	defaultMisfireWindow = 24 * time.Hour
 	defaultMisfireMax    = 100
 	defaultKillGrace     = 10 * time.Second
-	defaultHistory       = 20
+	defaultHistory       = 100 // as in Dkron
 )
 
 // NoHistory is the History of a job that keeps no closed execution except its latest failure.

@@ -194,7 +194,7 @@ func TestDefaults(t *testing.T) {
 		Name: "backup", Schedule: "0 30 2 * * *", Timezone: "Europe/Berlin", Executor: "shell",
 		MisfireWindow: 24 * time.Hour, MisfireMax: 100,
 		Retry:     Retry{Backoff: Backoff{Initial: 5 * time.Second, Factor: 2000, Max: 5 * time.Minute, Jitter: 100}},
-		KillGrace: 10 * time.Second, Delivery: DeliveryExclusive, History: 20,
+		KillGrace: 10 * time.Second, Delivery: DeliveryExclusive, History: 100,
 	}
 	tests := map[string]struct {
 		edit func(given, want *Job)

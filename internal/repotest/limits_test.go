@@ -67,6 +67,7 @@ var limits = []struct {
 	{"`queue_limit`", "internal/job", "maxQueueLimit", inNumbers},
 	{"`queue_limit`", "internal/job", "maxMisfireMax", inNumbers},
 	{"`queue_limit`", "internal/job", "maxHistory", inNumbers},
+	{"failures, misses and repairs", "store", "asideKept", inNumbers},
 	{"calendars in a cluster", "internal/schedule", "MaxCalendars", inNumbers},
 	{"pauses in a cluster", "internal/pause", "MaxPauses", inNumbers},
 	{"all text in one calendar", "internal/check", "MaxDefinitionBytes", inBytes},

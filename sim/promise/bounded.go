@@ -126,10 +126,13 @@ type loads struct {
 func newLoads(h *History) *loads {
 	led := h.ledger()
 	l := &loads{h: h, load: load{members: len(h.Members), jobs: led.mostJobs, open: led.mostOpen, held: h.longestClog()}}
-	closed := map[*job]int{}
+	closed, notable := map[*job]int{}, map[*job]int{}
 	for _, x := range led.executions {
 		if x.closed.happened() {
 			closed[x.job]++
+			if x.outcome != orrery.OutcomeSucceeded || x.cause == orrery.CauseRepair || x.cause == orrery.CauseCatchUp { // a catch-up may have been reported as missed
+				notable[x.job]++
+			}
 			l.closed = append(l.closed, x.closed.at)
 		}
 	}
@@ -138,6 +141,9 @@ func newLoads(h *History) *loads {
 		kept := 0
 		for _, v := range j.versions {
 			kept = max(kept, v.def.WithDefaults(v.config).History)
+			if v.def.History == 0 {
+				kept = max(kept, defaultHistory+notable[j])
+			}
 		}
 		l.history += min(kept, closed[j])
 	}

@@ -61,13 +61,31 @@ type jobHistory struct {
 	skips   int
 	failure uint64 // the latest
 	least   int    // the smallest number of runs that the history had to keep
-	most    int    // the largest number of runs that it could keep, apart from the latest failure
+	most    int    // the largest number of runs that it could keep, apart from the latest failure and those set aside
+
+	unlimited bool // it sets no limit
+	byAge     bool // in a state that then keeps failures by age
+	failures  int  // since then, as are the following
+	others    int  // runs that did not fail, since the latest failure
+}
+
+// The limits of a job that sets none.
+const (
+	formerHistory  = 20 // runs, before version 7
+	defaultHistory = 100
+	mostByAge      = 10_000
+)
+
+// byAgeAtLeast returns how many runs a job without a limit must have: its failures, and the latest runs after them.
+func (p *jobHistory) byAgeAtLeast() int {
+	return min(p.failures, mostByAge) + min(p.others, defaultHistory/2) // runs are kept by id, and may end in another order
 }
 
 // jobHistories tracks the histories of all jobs through the log.
 type jobHistories struct {
 	byUID  map[uint64][]jobHistory
 	raised bool // to the version that keeps skips apart
+	byAge  bool // to the version that keeps failures by age
 	older  map[uint64]bool
 	until  uint64 // the first entry that removed executions because of age or total size; 0: none
 }
@@ -94,12 +112,16 @@ func (t *checker) checkHistories() {
 				args = append([]any{r.Client, moment(r.Answered), s.GetName()}, args...)
 				t.violation(r.Answered, "%s read at %s that %s "+format, args...)
 			}
-			kept, want := int(s.GetKept()-s.GetSkipsKept()), min(past.runs, past.least)
+			kept, want := int(s.GetKept()-s.GetSkipsKept()-s.GetRunsAside()), min(past.runs, past.least)
 			switch {
 			case kept < want:
 				fail("has %d runs in its history; %d had ended, of which it had to keep %d", kept, past.runs, past.least)
 			case past.most > 0 && kept > past.most+1:
 				fail("has %d runs in its history, which may keep %d and the latest failure", kept, past.most)
+			case int(s.GetKept()-s.GetSkipsKept()) < past.byAgeAtLeast():
+				fail("has %d runs in its history; with the failures that it keeps by age, it needs %d", s.GetKept()-s.GetSkipsKept(), past.byAgeAtLeast())
+			case !past.byAge && s.GetRunsAside()+s.GetSkipsAside() > 0 && !s.GetMoved():
+				fail("keeps %d executions beyond its limit", s.GetRunsAside()+s.GetSkipsAside())
 			case s.GetLastFailure() != past.failure:
 				fail("failed last in execution %d; it was %d", s.GetLastFailure(), past.failure)
 			case int(s.GetSkipCount()) != past.skips:
@@ -152,14 +174,32 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 	switch e.GetKind() {
 	case store.EventVersionRaised:
 		p.raised = p.raised || e.GetVersion() >= version3
+		if !p.byAge && e.GetVersion() >= version7 {
+			p.byAge = true
+			for uid, all := range p.byUID {
+				if past := all[len(all)-1]; past.unlimited {
+					past.index, past.byAge, past.most = index, true, max(past.most, defaultHistory)
+					p.byUID[uid] = append(slices.DeleteFunc(all, func(old jobHistory) bool { return old.index == index }), past)
+				}
+			}
+		}
 	case store.EventHistoryForgotten:
 		p.until = cmp.Or(p.until, index)
 	case store.EventHistoryCleared:
-		change(func(past *jobHistory) { *past = jobHistory{index: past.index, least: past.least, most: past.most} })
+		change(func(past *jobHistory) {
+			*past = jobHistory{index: past.index, least: past.least, most: past.most, unlimited: past.unlimited, byAge: past.byAge}
+		})
 	case store.EventJobPut:
 		if v := t.ledger().byUID[orrery.UID(e.GetUid())].version(e.GetVersion()); v != nil {
 			history := v.def.WithDefaults(v.config).History
+			if v.def.History == 0 && !p.byAge && !followsDkron(v.def, v.config) {
+				history = formerHistory
+			}
 			change(func(past *jobHistory) {
+				past.unlimited, past.byAge = v.def.History == 0, v.def.History == 0 && p.byAge
+				if !past.byAge {
+					past.failures, past.others = 0, 0
+				}
 				past.least, past.most = min(cmp.Or(past.least, history), history), max(past.most, history)
 			})
 		}
@@ -176,6 +216,11 @@ func (p *jobHistory) closed(e *orrerypb.Event) {
 		return
 	case e.GetOutcome() == uint32(orrery.OutcomeFailed), e.GetOutcome() == uint32(orrery.OutcomeLost):
 		p.failure = e.GetExecution()
+		if p.byAge {
+			p.failures, p.others = p.failures+1, 0
+		}
+	case p.byAge:
+		p.others++
 	}
 	p.runs++
 }

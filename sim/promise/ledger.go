@@ -437,7 +437,6 @@ func withCompat(def orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
 	if !followsDkron(def, cfg) {
 		return def
 	}
-	def.History = cmp.Or(def.History, 100)
 	def.Retry.Node = cmp.Or(def.Retry.Node, orrery.RetrySame)
 	def.Retry.Backoff = cmp.Or(def.Retry.Backoff, orrery.Backoff{Initial: 500 * time.Millisecond, Max: 10 * time.Second, Jitter: -1})
 	def.DST = cmp.Or(def.DST, orrery.DST{Gap: orrery.GapSkip, Repeat: orrery.RepeatBoth})

@@ -79,7 +79,7 @@ type Job struct {
 	Triggers      []Trigger         `json:"triggers,omitempty" doc:"calls, files and messages that start the job"`
 	Uses          map[string]Amount `json:"uses,omitempty" doc:"amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'"`
 	PauseAfter    int               `json:"pause_after,omitempty" minimum:"0" doc:"pause the job after this many failures in a row; 0 is never"`
-	History       CountOrDefault    `json:"history,omitempty" doc:"number of ended executions to keep, in addition to the latest failure"`
+	History       CountOrDefault    `json:"history,omitempty" doc:"number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age"`
 	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
 	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`
 	Legacy        bool              `json:"legacy,omitempty" doc:"the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference"`

@@ -457,7 +457,7 @@ func TestNextDueTimes(t *testing.T) {
 func TestPlanAndApply(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("old", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("stays", "true", `"history":20`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", job("stays", "true", `"kill_grace":"10s"`)).want(201, "")
 	w.a.ask("POST", "/v1/jobs", `{"name":"child-of-old","parent_job":"old","executor":"shell","executor_config":{"command":"true"}}`).want(201, "")
 	list := `{"prune":true,"jobs":[
 		{"name":"last","parent_job":"middle","executor":"shell","executor_config":{"command":"true"}},

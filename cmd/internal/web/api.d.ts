@@ -852,7 +852,7 @@ export interface Job {
   uses?: Record<string, string>;
   /** pause the job after this many failures in a row; 0 is never */
   pause_after?: number;
-  /** number of ended executions to keep, in addition to the latest failure */
+  /** number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age */
   history?: number;
   /** webhooks of the job, and when to send notifications */
   notify?: Notify | null;

@@ -190,7 +190,7 @@ func (s *Scheduler) withDefaults(j scenario.Job) scenario.Job {
 	if j.Ephemeral && j.Overlap == scenario.OverlapAllow {
 		j.Overlap = scenario.OverlapSkip // both runs could succeed
 	}
-	j.QueueLimit, j.History = cmp.Or(j.QueueLimit, 1), cmp.Or(j.History, 20)
+	j.QueueLimit, j.History = cmp.Or(j.QueueLimit, 1), cmp.Or(j.History, 100)
 	j.Misfire, j.MisfireWindow, j.MisfireMax = cmp.Or(j.Misfire, scenario.MisfireOnce), cmp.Or(j.MisfireWindow, day), cmp.Or(j.MisfireMax, 100)
 	j.KillGrace, j.Expires = cmp.Or(j.KillGrace, 10*time.Second), cmp.Or(j.Expires, Never)
 	if j.Elsewhere {

@@ -72,17 +72,25 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 	}
 	before, after := api.FromDomain(show(current).WithDefaults(cfg)), api.FromDomain(show(desired).WithDefaults(cfg))
 	for _, name := range ch.fields {
-		ch.values = append(ch.values, api.FieldChange{Field: name, Before: detached(before.Field(name)), After: detached(after.Field(name))})
+		value := api.FieldChange{Field: name, Before: detached(before.Field(name)), After: detached(after.Field(name))}
+		switch {
+		case name != "history" || before.History != after.History:
+		case current.History == 0: // the default differs from its number
+			value.Before = nil
+		default:
+			value.After = nil
+		}
+		ch.values = append(ch.values, value)
 	}
 	return ch
 }
 
 // withExplicitDefaults returns a job with its defaults filled in, but with its executor options as written, since compat: dkron
-// would translate them.
+// would translate them. So is its history: no number keeps as much as the default.
 func withExplicitDefaults(job orrery.Job, cfg orrery.ClusterConfig) api.Job {
-	options := job.ExecutorConfig
+	options, history := job.ExecutorConfig, job.History
 	job = job.WithDefaults(cfg)
-	job.ExecutorConfig = options
+	job.ExecutorConfig, job.History = options, history
 	return api.FromDomain(job)
 }
 

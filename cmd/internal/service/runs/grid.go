@@ -135,7 +135,8 @@ func upstream(job string, needs map[string][]string) map[string]bool {
 // history.
 func knownSince(view *orrerypb.JobView, records []*orrerypb.ExecutionRecord, total int) int64 {
 	state := view.GetState()
-	var oldest int64 // ignores skips, which have a separate history
+	cut := max(state.GetCut().GetRunsNs(), state.GetCut().GetNotableNs())
+	var oldest int64 // ignores skips, which have a separate history, and failures from before the cut
 	var counted uint64
 	for _, x := range records {
 		switch orrery.Outcome(x.GetOutcome()) {
@@ -144,13 +145,15 @@ func knownSince(view *orrerypb.JobView, records []*orrerypb.ExecutionRecord, tot
 		case orrery.OutcomeSucceeded, orrery.OutcomeFailed, orrery.OutcomeLost:
 			counted += uint64(max(1, len(x.GetSlots())))
 		}
-		oldest = x.GetCreatedNs()
+		if x.GetCreatedNs() >= cut {
+			oldest = x.GetCreatedNs()
+		}
 	}
 	switch {
 	case total > len(records) && len(records) > 0:
-		return max(oldest, records[len(records)-1].GetCreatedNs())
-	case state.GetSuccessCount()+state.GetErrorCount() > counted:
-		return cmp.Or(oldest, max(state.GetLastSuccessNs(), state.GetLastErrorNs()))
+		return max(oldest, cut, records[len(records)-1].GetCreatedNs())
+	case cut > state.GetCountsSinceNs(), state.GetSuccessCount()+state.GetErrorCount() > counted:
+		return cmp.Or(oldest, max(cut, state.GetLastSuccessNs(), state.GetLastErrorNs()))
 	}
 	return max(view.GetRecord().GetCreatedNs(), state.GetCountsSinceNs())
 }

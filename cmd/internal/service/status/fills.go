@@ -64,7 +64,7 @@ func describeLoss(f *orrerypb.Fill) string {
 	case store.TableAudit:
 		return fmt.Sprintf("the audit log is full, with %d changes, so %s are removed early: set audit-to to keep them elsewhere", f.GetLimit(), whose)
 	case store.TableHistory:
-		return fmt.Sprintf("the history of executions is full, so %s are removed early: lower the history of busy jobs, or raise history_max_bytes", whose)
+		return fmt.Sprintf("the history of executions is full, so %s are removed early, successes first: lower the history of busy jobs, or raise history_max_bytes", whose)
 	case store.TableNotifications:
 		return fmt.Sprintf("%d notifications wait, the most that are kept, so %s are dropped: check their receivers", f.GetLimit(), whose)
 	case store.TableLogins:

@@ -55,8 +55,8 @@ const reasons = [
   "cut_off", "silent", "restarted", "refused", "shutdown", "start_failed", "unplaced", "early", "over", "restored", "no_ping",
 ].map((reason) => /** @type {[string, string]} */ ([reason, reasonText({ reason })]));
 
-/** rare are the filters under "More filters". */
-const rare = ["search", "job", "member", "reason", "cause", "from", "to"];
+/** rare are the filters under "More filters"; the API gets the plain ones as they are. */
+const plain = ["search", "job", "member", "reason", "cause", "date", "key", "by"], rare = [...plain, "param", "from", "to"];
 
 /**
  * filterOf returns the API's parameters for a query.
@@ -66,7 +66,8 @@ const rare = ["search", "job", "member", "reason", "cause", "from", "to"];
 export function filterOf(query) {
   const { from, to } = periodOf(query);
   const minute = (/** @type {Date | null} */ at) => at && `${at.toISOString().slice(0, 16)}Z`; // so that it is the same list for a while
-  return { ...Object.fromEntries(["state", "search", "job", "member", "reason", "cause"].map((name) => [name, query.get(name)])), from: minute(from), to: minute(to) };
+  const [param, ...value] = (query.get("param") ?? "").split("=");
+  return { ...Object.fromEntries(["state", ...plain].map((name) => [name, query.get(name)])), [`param[${param}]`]: value.join("="), from: minute(from), to: minute(to) };
 }
 
 /**
@@ -90,6 +91,7 @@ export function pastFilter(page, query) {
       h("summary", null, "More filters"),
       h("div", { class: "bar" },
         text(page, query, "search", "Value, key or name"), text(page, query, "job", "Job, full name"), text(page, query, "member", "Member"),
+        text(page, query, "param", "Parameter", { placeholder: "name=value", pattern: "[^=]+=.+" }), text(page, query, "key", "Key"), text(page, query, "by", "Started by"), text(page, query, "date", "For the date", { type: "date" }),
         choice(page, query, "reason", "Reason", reasons), choice(page, query, "cause", "Cause", causeChoices),
         moment("From", from, (at) => page.setQuery({ when: null, from: at, to: iso(to) })), moment("To", to, (at) => page.setQuery({ when: null, from: iso(from), to: at })))),
   ];
@@ -115,9 +117,10 @@ const given = (event) => /** @type {HTMLInputElement} */ (event.target).value.tr
  * @param {URLSearchParams} query
  * @param {string} name
  * @param {string} label
+ * @param {Record<string, string>} [more] attributes of the input
  */
-const text = (page, query, name, label) => h("label", { class: "field" }, h("span", null, label),
-  h("input", { value: query.get(name) ?? "", spellcheck: "false", autocomplete: "off", onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: given(event) }) }));
+const text = (page, query, name, label, more) => h("label", { class: "field" }, h("span", null, label),
+  h("input", { ...more, value: query.get(name) ?? "", spellcheck: "false", autocomplete: "off", onchange: (/** @type {Event} */ event) => /** @type {HTMLInputElement} */ (event.target).reportValidity() && page.setQuery({ [name]: given(event) }) }));
 
 /**
  * @param {Page} page

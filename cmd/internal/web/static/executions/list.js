@@ -7,6 +7,7 @@ import { team } from "../navigation.js";
 import { executionAddress, grouped, isBad, isOpen, jobAddress, reasonText, stateLabel } from "../parts.js";
 import { clock, instant, plural, span, when } from "../time.js";
 import { timeline } from "./attempts.js";
+import { completeSince } from "./cut.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 /**
@@ -66,6 +67,8 @@ export function feed() {
   let before = "";
   /** @type {Run[] | null} newest first; null if stale */
   let sorted = null;
+  /** @type {Date | null} */
+  let since = null;
 
   /**
    * @param {Record<string, unknown>} filter
@@ -75,6 +78,7 @@ export function feed() {
    */
   async function read(filter, limit, from, signal) {
     const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, scope: team(), limit, before: from, output_size_limit: 1 }, signal });
+    since = completeSince(headers);
     return { runs: runsOf(data), more: headers.get("X-Orrery-More") ?? "" };
   }
 
@@ -82,6 +86,8 @@ export function feed() {
     get runs() { return (sorted ??= [...known.values()].sort((a, b) => b.id - a.id)); },
     /** more reports whether there are older executions. */
     get more() { return before !== ""; },
+    /** since is the time before which executions may be missing. */
+    get since() { return since; },
 
     /**
      * onChange notes what has changed.

@@ -2,6 +2,7 @@
 
 import { jobPath, request } from "../api.js";
 import { h } from "../dom.js";
+import { completeSince, cutNote } from "../executions/cut.js";
 import { chosenValues, origin } from "../executions/origin.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
@@ -34,11 +35,14 @@ export function history(page, job) {
   let asked = "";
   let before = ""; // where older ones begin
   let query = page.query;
+  /** @type {Date | null} */
+  let since = null;
 
   /** @param {string} [from] @param {AbortSignal} [signal] */
   async function read(from, signal) {
     const filter = Object.fromEntries(filtering.map((name) => [name, query.get(name)]));
     const answer = await request("GET", jobPath(job, "/executions"), { query: { ...filter, limit: from ? pageSize : firstPage, before: from, output_size_limit: 1 }, signal });
+    since = completeSince(answer.headers);
     return { all: /** @type {Execution[]} */ (answer.data), more: answer.headers.get("X-Orrery-More") ?? "", filter: JSON.stringify(filter) };
   }
 
@@ -69,8 +73,9 @@ export function history(page, job) {
       return [
         h("div", { class: "fresh" }, fresh > 0 && h("button", { class: "small", onclick: () => { drawn = new Set(); list.redraw(); } }, `Show ${fresh} new`)),
         shown.length === 0
-          ? (filtered ? empty(before ? "None of the latest executions matches." : "No execution matches.", h("button", { class: "small", onclick: () => page.setQuery(Object.fromEntries(filtering.map((name) => [name, null]))) }, "Show all")) : empty("It has never run."))
+          ? (filtered ? empty(before ? "None of the latest executions matches." : "No execution matches.", h("button", { class: "small", onclick: () => page.setQuery(Object.fromEntries(filtering.map((name) => [name, null]))) }, "Show all")) : empty(since ? "No execution is kept." : "It has never run."))
           : h("ul", { class: "rows history", onpointerleave: () => fresh > 0 && list.redraw() }, spans(shown).map((part) => (part.length > 1 || part[0].state === "skipped" ? skipped(part, job) : row(part[0], job)))),
+        cutNote(since, before !== "", all.at(-1)?.created_at),
         before && action({ label: "Show more", role: "read", class: "more", act: older }),
       ];
     },
@@ -92,7 +97,8 @@ export function history(page, job) {
 
   const bar = h("div", { class: "bar history-filter" });
   const drawBar = () => {
-    bar.replaceChildren(text("search", "Find a run", "Find a run", "By a value, the key of its booking, or who started it"), ...filters.map(([name, any, choices]) => select(name, any, choices)), text("member", "Member", "Any member"));
+    bar.replaceChildren(text("search", "Find a run", "Find a run", "By a value, the key of its booking, or who started it"), ...filters.map(([name, any, choices]) => select(name, any, choices)), text("member", "Member", "Any member"),
+      h("a", { href: `#/executions?job=${encodeURIComponent(job)}` }, "More filters"));
   };
   /** @param {string} name @param {string} label @param {string} placeholder @param {string} [title] */
   const text = (name, label, placeholder, title) => h("input", {

@@ -3,6 +3,7 @@
 import { jobPath, post } from "../api.js";
 import { confirm, toast } from "../dialog.js";
 import { h, show } from "../dom.js";
+import { cutNote } from "../executions/cut.js";
 import { clear, filterOf, pastFilter, periodOf, states } from "../executions/filter.js";
 import { byJob, feed, isLive } from "../executions/list.js";
 import { chosenValues, origin } from "../executions/origin.js";
@@ -44,6 +45,7 @@ export function open(page) {
       drawn = new Set(shown.map((run) => run.id));
       return [
         h("h1", null, verdict(shown, query, all.more)),
+        cutNote(all.since, all.more, all.runs.at(-1)?.part.created_at),
         shown.length > 0 && h("div", { class: "panel framed by-job" }, h("div", { class: "body" },
           byJob(shown, { ...shownPeriod(shown), all: allJobs, more: () => { allJobs = true; list.redraw(); } }))),
         h("div", { class: "executions-news", role: "status" }, fresh > 0 && h("button", { class: "small", onclick: renew }, `Show ${fresh} new`), cancelChosen(), retryChosen()),

@@ -1,7 +1,8 @@
 // A job: its state and its history first, and beside them what is ahead.
 
-import { get, jobPath, Problem } from "../api.js";
+import { get, jobPath, Problem, request } from "../api.js";
 import { h, show } from "../dom.js";
+import { completeSince } from "../executions/cut.js";
 import { bookings } from "../job/bookings.js";
 import { chain } from "../job/chain.js";
 import { dueTimes, why, zoneOf } from "../job/due.js";
@@ -17,7 +18,7 @@ import { cluster, subject, watch } from "../state.js";
 import { zone } from "../time.js";
 import { yaml } from "../yaml.js";
 
-/** @typedef {import("../job/head.js").Summary} Summary */
+/** @typedef {import("../job/head.js").Summary & {since: Date | null}} Summary since: earlier runs may be missing */
 /** @typedef {import("../../api").Execution} Execution */
 /** @typedef {import("../navigation.js").Opened & {redraw?: () => void}} Tab redraw is called when the job's zone and scope become known */
 
@@ -58,9 +59,10 @@ export function open(page) {
         subject.scope = scopeOf(summary.job);
         for (const part of [due, notices, booked, ...Object.values(opened)]) part.redraw?.();
       }
-      const runs = runsOf(summary.runs).slice(0, 20);
+      const { since } = summary; // of the runs before it, mostly failures are kept
+      const runs = runsOf(summary.runs.filter((x) => !since || Date.parse(x.created_at) >= since.getTime())).slice(0, 20);
       lastRuns.hidden = runs.length < charted;
-      show(chartBody, !lastRuns.hidden && chart(runs, name));
+      show(chartBody, !lastRuns.hidden && [chart(runs, name), since && runs.length < 20 && h("p", { class: "soft" }, "Earlier runs are not counted: some are no longer kept.")]);
       return head(summary, () => top.refresh());
     },
   });
@@ -114,8 +116,8 @@ export function open(page) {
 async function summarize(name, signal) {
   /** @type {(query: Record<string, unknown>) => Promise<Execution[]>} */
   const executions = (query) => get(jobPath(name, "/executions"), query, signal);
-  const [job, runs, newest, now, attention] = await Promise.all([
-    get(jobPath(name), null, signal), executions({ limit: 20, state: ran, output_size_limit: 1 }), executions({ limit: 1, output_size_limit: tail }),
+  const [job, { data: runs, headers }, newest, now, attention] = await Promise.all([
+    get(jobPath(name), null, signal), request("GET", jobPath(name, "/executions"), { query: { limit: 20, state: ran, output_size_limit: 1 }, signal }), executions({ limit: 1, output_size_limit: tail }),
     get(jobPath(name), { fields: "failing,command" }, signal).catch(() => null), // an older release does not know it
     get("v1/attention", { job: name }, signal).catch(() => []), // likewise
   ]);
@@ -125,7 +127,7 @@ async function summarize(name, signal) {
   if (ended && isBad(ended)) {
     parts = String(newest[0]?.group) === ended.id ? newest : await get(`v1/executions/${ended.id}`, { output_size_limit: tail }, signal).catch(() => []); // it may be gone
   }
-  return { job, runs, last: newest[0], failure: parts.find(isBad), failing: now?.failing ?? undefined, command: now?.command, attention };
+  return { job, runs, since: completeSince(headers), last: newest[0], failure: parts.find(isBad), failing: now?.failing ?? undefined, command: now?.command, attention };
 }
 
 /** @param {string} name */

@@ -1,0 +1,59 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+)
+
+// executionCSV returns a header and a row for each part. Fixed columns are followed by one for each parameter.
+func executionCSV(all []api.Execution) [][]string {
+	names := map[string]bool{}
+	for _, x := range all {
+		for _, v := range x.Values {
+			names[v.Name] = true
+		}
+	}
+	params := slices.Sorted(maps.Keys(names))
+	header := []string{
+		"id", "job", "scope", "state", "reason", "cause", "date", "due", "created_at", "started_at", "finished_at", "seconds",
+		"member", "attempt", "exit_code", "skips", "key", "started_by", "repairs", "repaired_by",
+	}
+	for _, name := range params {
+		header = append(header, printer.CSVText("param."+name))
+	}
+	rows, text := [][]string{header}, printer.CSVText
+	for _, x := range all {
+		var seconds, exit string
+		if !x.StartedAt.IsZero() && !x.FinishedAt.IsZero() {
+			seconds = strconv.FormatFloat(x.FinishedAt.Sub(x.StartedAt).Seconds(), 'f', 3, 64)
+		}
+		if x.Success || x.ExitCode != 0 { // otherwise there may be no exit code
+			exit = strconv.Itoa(x.ExitCode)
+		}
+		row := []string{
+			x.ID, text(x.JobName), text(x.Scope), x.State, x.Reason, x.Cause, x.Date, csvTime(x.Due), csvTime(x.CreatedAt), csvTime(x.StartedAt), csvTime(x.FinishedAt), seconds,
+			text(x.NodeName), strconv.Itoa(x.Attempt), exit, strconv.FormatUint(x.Skips, 10), text(x.Booking), text(x.StartedBy()), x.Repairs, x.RepairedBy,
+		}
+		values := make([]string, len(params))
+		for _, v := range x.Values {
+			i, _ := slices.BinarySearch(params, v.Name)
+			values[i] = text(v.Text)
+		}
+		rows = append(rows, append(row, values...))
+	}
+	return rows
+}
+
+func csvTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format("2006-01-02T15:04:05.000Z")
+}

@@ -1,0 +1,107 @@
+package store
+
+import "slices"
+
+// A job's history has its latest runs and skips, up to its limit. From version 7 on, a job that sets no limit does not
+// lose its failures, misses and repairs that way: they are set aside, where only age and size remove them. They have
+// indices of their own, so the work on a job's latest executions does not grow with them.
+
+const (
+	formerHistory = 20     // the default limit before version 7
+	asideKept     = 10_000 // runs that a job sets aside, and as many skips: the greatest limit that a job may set
+)
+
+// runsKept returns how many of its latest runs a job keeps besides its latest failure: 0 with [orrery.NoHistory].
+func (s *State) runsKept(def *Definition) uint64 {
+	if def.Record.Job.GetHistory() == 0 && s.meta.Version < versionKeptByAge && !def.asDkron() {
+		return formerHistory
+	}
+	return uint64(max(def.Job.History, 0))
+}
+
+// asideLimit returns how many runs a job may set aside, and how many skips.
+func (s *State) asideLimit(def *Definition) uint64 {
+	if def.Record.Job.GetHistory() != 0 || s.meta.Version < versionKeptByAge {
+		return 0
+	}
+	return asideKept
+}
+
+// trim cuts a job's history to its limits. The history of a deleted job only expires.
+func (c *transaction) trim(j *job) {
+	if c.setSkipsApart(j); j.Moved && !j.Deleted {
+		c.trimInScope(j)
+		return
+	}
+	for !j.Deleted && !c.s.noHistory {
+		id, ok := c.surplus(j)
+		if !ok {
+			return
+		}
+		c.displace(j, c.execution(id))
+	}
+}
+
+// displace takes an execution beyond a limit out of the history, or sets it aside.
+func (c *transaction) displace(j *job, x *execution) {
+	if x.Aside || !x.notable() || c.s.asideLimit(j.def) == 0 || c.s.knobs["failures-not-set-aside"] {
+		c.drop(x)
+		return
+	}
+	x.Aside = true
+	c.save(x)
+}
+
+// trimInScope is trim for a job that has moved. What it has left in other scopes does not count, and only expires.
+func (c *transaction) trimInScope(j *job) {
+	own := func(prefix string) []uint64 {
+		return slices.DeleteFunc(allIDs(c.t, prefix), func(id uint64) bool { return c.scopeOfExecution(id) != j.Scope })
+	}
+	runs, skips := own(pastPrefix(j.Uid)), own(skipPrefix(j.Uid))
+	if j.Open == 0 && j.Kept-j.RunsAside-j.SkipsAside == uint64(len(runs)+len(skips)) &&
+		j.RunsAside+j.SkipsAside == uint64(len(own(asideRunPrefix(j.Uid)))+len(own(asideSkipPrefix(j.Uid)))) {
+		j.Moved = false
+		c.saveJob(j)
+	}
+	cut := func(ids []uint64, limit uint64) {
+		for _, id := range ids[:max(0, len(ids)-int(limit))] {
+			if id != j.LastFailure {
+				c.displace(j, c.execution(id))
+			}
+		}
+	}
+	history, aside := c.s.runsKept(j.def), c.s.asideLimit(j.def)
+	cut(runs, history)
+	cut(skips, min(history, skipsKept))
+	if j.RunsAside > aside {
+		cut(own(asideRunPrefix(j.Uid)), aside)
+	}
+	if j.SkipsAside > aside {
+		cut(own(asideSkipPrefix(j.Uid)), aside)
+	}
+}
+
+// surplus returns the oldest closed execution of a job beyond one of its limits.
+func (c *transaction) surplus(j *job) (id uint64, ok bool) {
+	history, aside := c.s.runsKept(j.def), c.s.asideLimit(j.def)
+	runs, skips := j.Kept-j.SkipsKept-j.RunsAside, j.SkipsKept-j.SkipsAside
+	switch {
+	case j.RunsAside > aside:
+		return firstID(c.t, asideRunPrefix(j.Uid))
+	case j.SkipsAside > aside:
+		return firstID(c.t, asideSkipPrefix(j.Uid))
+	case c.s.knobs["skips-push-runs"] && runs+skips > history && runs > 0:
+		return firstID(c.t, pastPrefix(j.Uid))
+	case skips > min(history, skipsKept):
+		return firstID(c.t, skipPrefix(j.Uid))
+	}
+	c.t.scan(pastPrefix(j.Uid), "", func(key, _ string) bool {
+		id = lastNumber(key)
+		spared := id == j.LastFailure && !c.s.knobs["successes-push-failure"]
+		if spared {
+			history++ // kept in addition to later ones
+		}
+		return spared
+	})
+	return id, runs > history
+}
