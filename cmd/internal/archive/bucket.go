@@ -29,6 +29,9 @@ type Bucket interface {
 	// Get opens an object. Reading fails once ctx has ended. The caller closes it.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
 
+	// GetRange is Get for length bytes from an offset, or fewer if the object ends before. length is positive.
+	GetRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error)
+
 	// List returns the objects and folders directly in a folder, sorted by name. The folder is "" or ends in a
 	// slash. One that does not exist is empty. It fails for more than [MaxListed] entries.
 	List(ctx context.Context, folder string) ([]Object, error)
@@ -71,6 +74,10 @@ func (b below) Put(ctx context.Context, name string, body io.ReadSeeker) error {
 
 func (b below) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return b.all.Get(ctx, b.prefix+name)
+}
+
+func (b below) GetRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	return b.all.GetRange(ctx, b.prefix+name, offset, length)
 }
 
 func (b below) List(ctx context.Context, folder string) ([]Object, error) {

@@ -2,6 +2,7 @@ package archive_test
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -58,6 +59,15 @@ func conform(t *testing.T, all archive.Bucket) {
 	} {
 		if got, err := b.List(ctx, folder); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%q lists %v, %v, want %v", folder, got, err, want)
+		}
+	}
+	for offset, want := range map[int64]string{1: "eco", 4: "nd", 9: ""} {
+		part, err := b.GetRange(ctx, odd, offset, 3)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := io.ReadAll(part); string(got) != want || err != nil || part.Close() != nil {
+			t.Errorf("from %d: %q, %v, want %q", offset, got, err, want)
 		}
 	}
 	_, err := archive.Read(ctx, b, odd, 5)

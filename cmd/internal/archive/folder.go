@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -155,6 +156,10 @@ func (f *folder) write(path string, body io.Reader) error {
 }
 
 func (f *folder) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	return f.GetRange(ctx, name, 0, math.MaxInt64)
+}
+
+func (f *folder) GetRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
@@ -170,7 +175,7 @@ func (f *folder) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, f.failure("read", name, err)
 	}
-	return &folderFile{ctx: ctx, folder: f, name: name, file: file}, nil
+	return &folderFile{ctx: ctx, folder: f, name: name, file: file, part: io.NewSectionReader(file, offset, length)}, nil
 }
 
 // folderFile reads into its own buffer, which an abandoned call may still fill.
@@ -179,18 +184,19 @@ type folderFile struct {
 	folder         *folder
 	name           string
 	file           *os.File
+	part           *io.SectionReader
 	buffer, unread []byte
 }
 
 func (r *folderFile) Read(p []byte) (int, error) {
 	if len(r.unread) == 0 {
 		if r.buffer == nil {
-			r.buffer = make([]byte, 64<<10)
+			r.buffer = make([]byte, min(64<<10, r.part.Size()))
 		}
-		n, err := interruptibly(r.ctx, r.folder, func() (int, error) { return r.file.Read(r.buffer) }, nil)
-		if err == io.EOF {
+		n, err := interruptibly(r.ctx, r.folder, func() (int, error) { return r.part.Read(r.buffer) }, nil)
+		if err == io.EOF && n == 0 {
 			return 0, err
-		} else if err != nil {
+		} else if err != nil && err != io.EOF {
 			return 0, r.folder.failure("read", r.name, err)
 		}
 		r.unread = r.buffer[:n]

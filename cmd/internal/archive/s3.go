@@ -85,11 +85,25 @@ func (s *s3) Put(ctx context.Context, name string, body io.ReadSeeker) error {
 }
 
 func (s *s3) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	return s.get(ctx, name, minio.GetObjectOptions{})
+}
+
+func (s *s3) GetRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	var part minio.GetObjectOptions
+	if err := part.SetRange(offset, offset+length-1); err != nil {
+		return nil, orrery.Invalidf("read %s: %v", s.address(name), err)
+	}
+	return s.get(ctx, name, part)
+}
+
+func (s *s3) get(ctx context.Context, name string, part minio.GetObjectOptions) (io.ReadCloser, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	body, _, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
+	body, _, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, part)
 	switch {
+	case minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable:
+		return http.NoBody, nil
 	case minio.ToErrorResponse(err).Code == minio.NoSuchKey:
 		return nil, missing(s.address(name))
 	case err != nil:

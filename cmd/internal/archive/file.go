@@ -1,0 +1,154 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/klauspost/compress/gzip"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A file of rows is JSON lines, sorted by job, in a series of gzip members that we call blocks. To zcat it is one
+// stream. Orrery reads only the blocks that have the job it looks for, and damage costs only one block.
+
+// line is a row, or one part of an execution that ran on several members.
+type line struct {
+	Row       uint64         `json:"row"`
+	At        time.Time      `json:"at"`
+	Execution *api.Execution `json:"execution,omitempty"`
+	Audit     *api.AuditRow  `json:"audit,omitempty"`
+	Gap       *Gap           `json:"gap,omitempty"`
+
+	// Record is the row in protobuf, on its first line, and the only field that Orrery reads: the API's JSON lacks
+	// what `why` needs, and output that is not UTF-8. It must stay the last field.
+	Record []byte `json:"record,omitempty"`
+}
+
+// Gap stands for rows that were dropped before they could be written.
+type Gap struct {
+	Executions   uint64    `json:"executions"`
+	AuditEntries uint64    `json:"audit_entries"`
+	From         time.Time `json:"from"` // the earliest end or entry
+	To           time.Time `json:"to"`   // the latest
+}
+
+func gapOf(g *orrerypb.ArchiveGap) Gap {
+	return Gap{g.GetExecutions(), g.GetAuditEntries(), wire.Time(g.GetFromNs()), wire.Time(g.GetToNs())}
+}
+
+const (
+	// blockBytes of text are unpacked in a quarter of a millisecond, and compress nearly as well as a whole file.
+	blockBytes = 128 << 10
+
+	// maxFileBytes bounds a file that is read, and the text of a block. Those that Orrery writes are far smaller.
+	maxFileBytes = 64 << 20
+)
+
+// jobOf returns the job by which a row is sorted and indexed; "": it is not an execution.
+func jobOf(row *orrerypb.ArchiveRow) string { return row.GetExecution().GetJobName() }
+
+// encodeFile returns the content of a file and its entry in the index. Equal rows give equal bytes.
+func encodeFile(rows []*orrerypb.ArchiveRow) ([]byte, fileEntry, error) {
+	rows = slices.Clone(rows)
+	slices.SortFunc(rows, func(a, b *orrerypb.ArchiveRow) int {
+		return cmp.Or(cmp.Compare(jobOf(a), jobOf(b)), cmp.Compare(a.GetNumber(), b.GetNumber()))
+	})
+	var file, text bytes.Buffer
+	var entry fileEntry
+	packer, lines, first := gzip.NewWriter(&file), json.NewEncoder(&text), 0
+	lines.SetEscapeHTML(false)
+	for i, row := range rows {
+		if err := encodeRow(lines, row); err != nil {
+			return nil, entry, err
+		}
+		if text.Len() < blockBytes && i+1 < len(rows) {
+			continue
+		}
+		packer.Reset(&file)
+		if _, err := text.WriteTo(packer); errors.Join(err, packer.Close()) != nil {
+			panic("archive: writing to memory failed")
+		}
+		entry.addBlock(rows[first:i+1], int64(file.Len()))
+		first = i + 1
+	}
+	return file.Bytes(), entry, nil
+}
+
+func encodeRow(lines *json.Encoder, row *orrerypb.ArchiveRow) error {
+	record, err := proto.MarshalOptions{Deterministic: true}.Marshal(row)
+	if err != nil {
+		return err
+	}
+	l := line{Row: row.GetNumber(), At: wire.Time(row.GetAtNs()), Record: record}
+	switch body := row.GetBody().(type) {
+	case *orrerypb.ArchiveRow_Audit:
+		l.Audit = new(api.FromAudit(body.Audit))
+	case *orrerypb.ArchiveRow_Gap:
+		l.Gap = new(gapOf(body.Gap))
+	case *orrerypb.ArchiveRow_Execution:
+		for _, part := range api.FromExecution(body.Execution) {
+			l.Execution = &part
+			if err := lines.Encode(l); err != nil {
+				return err
+			}
+			l.Record = nil
+		}
+		return nil
+	}
+	return lines.Encode(l)
+}
+
+// unpacker decodes blocks. Its buffers are worth reusing.
+type unpacker struct {
+	gzip   gzip.Reader
+	text   bytes.Buffer
+	record []byte
+}
+
+var unpackers = sync.Pool{New: func() any { return new(unpacker) }}
+
+var errNotRows = errors.New("it does not hold rows")
+
+// decodeBlock reads the next block, and returns the rows of the lines that contain one of the needles, or of all lines
+// if there are none. It returns nothing of a damaged block.
+func decodeBlock(from *bytes.Reader, needles [][]byte) (rows []*orrerypb.ArchiveRow, err error) {
+	u := unpackers.Get().(*unpacker)
+	defer unpackers.Put(u)
+	if err := u.gzip.Reset(from); err != nil {
+		return nil, err
+	}
+	u.gzip.Multistream(false)
+	u.text.Reset()
+	if n, err := u.text.ReadFrom(io.LimitReader(&u.gzip, maxFileBytes)); err != nil || n == maxFileBytes {
+		return nil, cmp.Or(err, errNotRows)
+	}
+	for l := range bytes.Lines(u.text.Bytes()) {
+		if !bytes.HasPrefix(l, []byte(`{"row":`)) {
+			return nil, errNotRows
+		}
+		if len(needles) > 0 && !slices.ContainsFunc(needles, func(n []byte) bool { return bytes.Contains(l, n) }) {
+			continue
+		}
+		rest, first := bytes.CutSuffix(l, []byte("\"}\n")) // the lines of further parts end with an object
+		if !first {
+			continue
+		}
+		row := new(orrerypb.ArchiveRow)
+		if u.record, err = base64.StdEncoding.AppendDecode(u.record[:0], rest[bytes.LastIndexByte(rest, '"')+1:]); err != nil || proto.Unmarshal(u.record, row) != nil {
+			return nil, errNotRows
+		}
+		rows = append(rows, row)
+	}
+	return rows, nil
+}
