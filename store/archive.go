@@ -329,7 +329,8 @@ func (c *transaction) copyHistory() *orrerypb.Answer {
 	case space == closedSpace:
 		a.Copy.Next = auditSpace
 	default:
-		a.Copy = nil
+		cut := c.meta.Cut
+		a.Copy, a.CompleteSinceNs = nil, max(cut.GetNotableNs(), cut.GetRunsNs(), cut.GetSkipsNs())
 	}
 	return &orrerypb.Answer{Changed: true}
 }

@@ -110,3 +110,7 @@ func (q query) wantsRow(req *orrerypb.ListArchiveRowsRequest, row string) bool {
 }
 
 var gapTo = fieldOf((*orrerypb.ArchiveGap)(nil), "to_ns")
+
+// ArchiveSpansRestore reports whether a snapshot was restored since an archive was first set. The archive may then have
+// executions that the state has never heard of.
+func ArchiveSpansRestore(a *orrerypb.ArchiveState) bool { return a.GetLastRow() >= restoreGap }

@@ -18245,27 +18245,28 @@ func (x *ArchiveLocation) GetRegion() string {
 
 // ArchiveState is the archive's setting, and the counters of its outbox.
 type ArchiveState struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Location      *ArchiveLocation       `protobuf:"bytes,1,opt,name=location,proto3" json:"location,omitempty"`                      // absent: the archive is off, and the outbox is empty
-	LastRow       uint64                 `protobuf:"varint,2,opt,name=last_row,json=lastRow,proto3" json:"last_row,omitempty"`        // the last number that was issued
-	Written       uint64                 `protobuf:"varint,3,opt,name=written,proto3" json:"written,omitempty"`                       // the outbox has no row up to this number
-	Rows          uint64                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`                             // in the outbox
-	Bytes         int64                  `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`                           // likewise
-	Sealed        *ArchiveFile           `protobuf:"bytes,6,opt,name=sealed,proto3" json:"sealed,omitempty"`                          // that is being written; absent: none
-	SealedNs      int64                  `protobuf:"varint,7,opt,name=sealed_ns,json=sealedNs,proto3" json:"sealed_ns,omitempty"`     // the time in the latest file's name
-	Flush         uint64                 `protobuf:"varint,8,opt,name=flush,proto3" json:"flush,omitempty"`                           // the rows up to this number are written without delay
-	Gap           uint64                 `protobuf:"varint,9,opt,name=gap,proto3" json:"gap,omitempty"`                               // the number of the latest gap
-	Dropped       *ArchiveGap            `protobuf:"bytes,10,opt,name=dropped,proto3" json:"dropped,omitempty"`                       // the sum of all gaps at this url; absent: none
-	Error         string                 `protobuf:"bytes,11,opt,name=error,proto3" json:"error,omitempty"`                           // why the last write failed; "": it did not
-	FailingNs     int64                  `protobuf:"varint,12,opt,name=failing_ns,json=failingNs,proto3" json:"failing_ns,omitempty"` // when the first of the failures in a row was recorded
-	WrittenNs     int64                  `protobuf:"varint,13,opt,name=written_ns,json=writtenNs,proto3" json:"written_ns,omitempty"` // when the latest file was written; 0: none at this url
-	LastUrl       string                 `protobuf:"bytes,14,opt,name=last_url,json=lastUrl,proto3" json:"last_url,omitempty"`        // that is or was set
-	Began         uint64                 `protobuf:"varint,15,opt,name=began,proto3" json:"began,omitempty"`                          // the rows up to this number went to another url
-	Copy          *HistoryCopy           `protobuf:"bytes,16,opt,name=copy,proto3" json:"copy,omitempty"`                             // absent: the history from before the setting is in the outbox, or written
-	Failures      uint64                 `protobuf:"varint,17,opt,name=failures,proto3" json:"failures,omitempty"`                    // of writes, in a row
-	DroppedNs     int64                  `protobuf:"varint,18,opt,name=dropped_ns,json=droppedNs,proto3" json:"dropped_ns,omitempty"` // when a row last gave way
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Location        *ArchiveLocation       `protobuf:"bytes,1,opt,name=location,proto3" json:"location,omitempty"`                                           // absent: the archive is off, and the outbox is empty
+	LastRow         uint64                 `protobuf:"varint,2,opt,name=last_row,json=lastRow,proto3" json:"last_row,omitempty"`                             // the last number that was issued
+	Written         uint64                 `protobuf:"varint,3,opt,name=written,proto3" json:"written,omitempty"`                                            // the outbox has no row up to this number
+	Rows            uint64                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`                                                  // in the outbox
+	Bytes           int64                  `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`                                                // likewise
+	Sealed          *ArchiveFile           `protobuf:"bytes,6,opt,name=sealed,proto3" json:"sealed,omitempty"`                                               // that is being written; absent: none
+	SealedNs        int64                  `protobuf:"varint,7,opt,name=sealed_ns,json=sealedNs,proto3" json:"sealed_ns,omitempty"`                          // the time in the latest file's name
+	Flush           uint64                 `protobuf:"varint,8,opt,name=flush,proto3" json:"flush,omitempty"`                                                // the rows up to this number are written without delay
+	Gap             uint64                 `protobuf:"varint,9,opt,name=gap,proto3" json:"gap,omitempty"`                                                    // the number of the latest gap
+	Dropped         *ArchiveGap            `protobuf:"bytes,10,opt,name=dropped,proto3" json:"dropped,omitempty"`                                            // the sum of all gaps at this url; absent: none
+	Error           string                 `protobuf:"bytes,11,opt,name=error,proto3" json:"error,omitempty"`                                                // why the last write failed; "": it did not
+	FailingNs       int64                  `protobuf:"varint,12,opt,name=failing_ns,json=failingNs,proto3" json:"failing_ns,omitempty"`                      // when the first of the failures in a row was recorded
+	WrittenNs       int64                  `protobuf:"varint,13,opt,name=written_ns,json=writtenNs,proto3" json:"written_ns,omitempty"`                      // when the latest file was written; 0: none at this url
+	LastUrl         string                 `protobuf:"bytes,14,opt,name=last_url,json=lastUrl,proto3" json:"last_url,omitempty"`                             // that is or was set
+	Began           uint64                 `protobuf:"varint,15,opt,name=began,proto3" json:"began,omitempty"`                                               // the rows up to this number went to another url
+	CompleteSinceNs int64                  `protobuf:"varint,180,opt,name=complete_since_ns,json=completeSinceNs,proto3" json:"complete_since_ns,omitempty"` // once copy is absent: executions created before this may have left the history uncopied; 0: none has
+	Copy            *HistoryCopy           `protobuf:"bytes,16,opt,name=copy,proto3" json:"copy,omitempty"`                                                  // absent: the history from before the setting is in the outbox, or written
+	Failures        uint64                 `protobuf:"varint,17,opt,name=failures,proto3" json:"failures,omitempty"`                                         // of writes, in a row
+	DroppedNs       int64                  `protobuf:"varint,18,opt,name=dropped_ns,json=droppedNs,proto3" json:"dropped_ns,omitempty"`                      // when a row last gave way
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ArchiveState) Reset() {
@@ -18399,6 +18400,13 @@ func (x *ArchiveState) GetLastUrl() string {
 func (x *ArchiveState) GetBegan() uint64 {
 	if x != nil {
 		return x.Began
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetCompleteSinceNs() int64 {
+	if x != nil {
+		return x.CompleteSinceNs
 	}
 	return 0
 }
@@ -21073,7 +21081,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fArchiveLocation\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1a\n" +
 	"\bendpoint\x18\x02 \x01(\tR\bendpoint\x12\x16\n" +
-	"\x06region\x18\x03 \x01(\tR\x06region\"\xb7\x04\n" +
+	"\x06region\x18\x03 \x01(\tR\x06region\"\xe4\x04\n" +
 	"\fArchiveState\x126\n" +
 	"\blocation\x18\x01 \x01(\v2\x1a.orrery.v1.ArchiveLocationR\blocation\x12\x19\n" +
 	"\blast_row\x18\x02 \x01(\x04R\alastRow\x12\x18\n" +
@@ -21092,7 +21100,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"written_ns\x18\r \x01(\x03R\twrittenNs\x12\x19\n" +
 	"\blast_url\x18\x0e \x01(\tR\alastUrl\x12\x14\n" +
-	"\x05began\x18\x0f \x01(\x04R\x05began\x12*\n" +
+	"\x05began\x18\x0f \x01(\x04R\x05began\x12+\n" +
+	"\x11complete_since_ns\x18\xb4\x01 \x01(\x03R\x0fcompleteSinceNs\x12*\n" +
 	"\x04copy\x18\x10 \x01(\v2\x16.orrery.v1.HistoryCopyR\x04copy\x12\x1a\n" +
 	"\bfailures\x18\x11 \x01(\x04R\bfailures\x12\x1d\n" +
 	"\n" +

@@ -77,7 +77,8 @@ func (m *member) apiOptions(tokens []auth.Token, out error) httpapi.Options {
 	}
 	proxies, _ := m.cfg.Proxies() // checked with the configuration
 	return httpapi.Options{
-		NoCluster: out, Network: m.opts.Network, TrustedProxies: proxies, Withheld: task.Withheld(os.Environ(), m.cfg.JobEnv),
+		OpenArchive: m.archive.Open,
+		NoCluster:   out, Network: m.opts.Network, TrustedProxies: proxies, Withheld: task.Withheld(os.Environ(), m.cfg.JobEnv),
 		Tokens: tokens, Scoped: m.file.get().Scoped, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
 		Vouching: httpapi.Vouching{Identity: m.cfg.ProxyIdentity, Claims: login.Config{GroupsClaim: m.cfg.OIDCGroups, Domain: m.cfg.OIDCDomain}},
 		MaxBody:  int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,

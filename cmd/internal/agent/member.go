@@ -25,6 +25,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
@@ -73,6 +74,7 @@ type member struct {
 	raft      *raftlog.Log
 	replica   *replica
 	notifier  *notify.Sender
+	archive   *archive.Port // servers only
 	telemetry *telemetry.Telemetry
 	executor  *executor.Client
 	sources   *watch.Sources
@@ -299,6 +301,8 @@ func (m *member) openServer(context.Context) (err error) {
 	}
 	m.notifier = notify.New(m.notifyConfig(hooks))
 	m.onClose(func() error { m.notifier.Close(); return nil })
+	m.archive = archive.NewPort(m.opts.Network, func(w actors.ArchiveWritten) { m.host.Post(actors.ArchiverName, w) })
+	m.onClose(m.archive.Close)
 	return nil
 }
 
@@ -406,7 +410,7 @@ func (m *member) ports() actors.Ports {
 	}
 	if m.cfg.Server {
 		p.Executor.ApplyVersion = m.state.Offers()
-		p.Log, p.State, p.Notify = m.raft, m.state, m.notifier
+		p.Log, p.State, p.Notify, p.Archive = m.raft, m.state, m.notifier, m.archive
 		p.Replica, p.Diverged = m.replica, m.replica.diverged.Load()
 	}
 	return p

@@ -35,6 +35,8 @@ import (
 
 // Options configure the API.
 type Options struct {
+	OpenArchive gateway.OpenArchive // only called on servers; nil: reads end with the state
+
 	Tokens      []auth.Token // none: every caller is admin, until a scope is defined
 	Scoped      bool         // see [Gate.SetScoped]
 	Vouching    Vouching     // how a token of the role proxy describes people
@@ -107,7 +109,11 @@ func New(b Backend, o Options) *API {
 		requests: newPool(maxRequests), longLists: newPool(maxLists), testRuns: newPool(maxTestRuns),
 		document: sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
 	}
-	a.gateway = gateway.New(b, gateway.Options{Vault: o.Vault, RightsChanged: a.Gate.known.forget})
+	options := gateway.Options{Vault: o.Vault, RightsChanged: a.Gate.known.forget}
+	if o.OpenArchive != nil {
+		options.OpenArchive = a.openArchive
+	}
+	a.gateway = gateway.New(b, options)
 	a.Gate.gateway = a.gateway
 	variables := withheld.New(a.self, o.Withheld, peers{b}.withheld)
 	a.agenda = agenda.New()

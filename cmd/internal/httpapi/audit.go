@@ -28,20 +28,24 @@ var auditRoutes = []operation{{
 }}
 
 type auditParams struct {
-	Job string `query:"job" doc:"only actions on this job"`
-	Who string `query:"who" doc:"only actions of this person or token"`
+	Job    string `query:"job" doc:"only actions on this job"`
+	Who    string `query:"who" doc:"only actions of this person or token"`
+	Before int    `query:"before" doc:"only entries with a lower id. Where the log continues in the archive, the header X-Orrery-More has the value for the next page"`
 	createdParams
 	listParams
 }
 
 func listAudit(c *call, q auditParams) error {
 	request := &orrerypb.ListAuditRequest{Job: q.Job, Who: q.Who, FromNs: wire.Nanos(q.From.Time), ToNs: wire.Nanos(q.To.Time), Ascending: !q.descending("DESC")}
-	rows, total, err := c.client().Audit(request, q.page())
+	page, err := c.client().AuditWithArchive(request, q.page(), uint64(q.Before))
+	if page.More != 0 {
+		c.w.Header().Set(headerMore, api.FormatID(page.More))
+	}
 	all := []api.AuditRow{}
-	for _, row := range rows {
+	for _, row := range page.Rows {
 		all = append(all, api.FromAudit(row))
 	}
-	return c.replyList(all, total, err)
+	return c.replyList(all, page.Total, err)
 }
 
 // withoutLeader lists the actions that are possible without a leader. They help to repair a cluster, so

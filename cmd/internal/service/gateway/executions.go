@@ -18,14 +18,18 @@ func executionRequest(id uint64) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id}}}
 }
 
-// Execution reads the execution that a response is about. The error is NotFound if it has left the history, or the
-// caller may not see it.
+// Execution reads the execution that a response is about, from the state or else from the archive. The error is
+// NotFound if neither has it, or the caller may not see it.
 func (c *Client) Execution(id orrery.ExecutionID) (*orrerypb.ExecutionRecord, error) {
 	defer c.ReportIndex()
-	return c.PeekExecution(uint64(id))
+	record, err := c.PeekExecution(uint64(id))
+	if orrery.CodeOf(err) == orrery.NotFound {
+		return c.archivedExecution(uint64(id), err)
+	}
+	return record, err
 }
 
-// PeekExecution is Execution without a report to the listener, for one that is only consulted.
+// PeekExecution is Execution without the archive and without a report to the listener, for one that is only consulted.
 func (c *Client) PeekExecution(id uint64) (*orrerypb.ExecutionRecord, error) {
 	response, err := c.read(executionRequest(id))
 	if err != nil {

@@ -31,6 +31,7 @@ type Gateway struct {
 	lastSettings atomic.Pointer[Settings]
 	lastCatalog  atomic.Pointer[Catalog]
 	selections   selectionCache
+	archives     archiveReaders
 }
 
 // Options configure a Gateway. The zero value is valid.
@@ -39,11 +40,14 @@ type Options struct {
 
 	// RightsChanged is called after each write of a token or a scope through this member. It may be nil.
 	RightsChanged func()
+
+	OpenArchive OpenArchive // nil: reads end with the state
 }
 
 // New returns the gateway of a member.
 func New(m Member, o Options) *Gateway {
 	g := &Gateway{member: m, self: m.Self().Name, vault: o.Vault, rightsChanged: o.RightsChanged}
+	g.archives.open = o.OpenArchive
 	if g.vault == nil {
 		g.vault = vault.New(nil)
 	}

@@ -59,7 +59,9 @@ func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord) ([]api.Execut
 	parts := api.FromExecution(record)
 	explain.AddWaits(c, []*orrerypb.ExecutionRecord{record}, parts)
 	stored, err := c.Values(record.GetId())
-	if err != nil {
+	if orrery.CodeOf(err) == orrery.NotFound { // the record is from the archive
+		stored = record.GetValues()
+	} else if err != nil {
 		return nil, err
 	}
 	children, values := childrenOf(c, record), api.FromValues(stored)
@@ -125,7 +127,7 @@ func cancelledEarlier(c *gateway.Client, job, id string, err error) (*orrerypb.E
 	if invalid != nil {
 		return nil, err
 	}
-	if _, gone := c.Execution(execution); orrery.CodeOf(gone) != orrery.NotFound {
+	if _, gone := c.PeekExecution(uint64(execution)); orrery.CodeOf(gone) != orrery.NotFound {
 		return nil, err
 	}
 	return &orrerypb.ExecutionRecord{

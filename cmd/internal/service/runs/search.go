@@ -34,12 +34,20 @@ type Query struct {
 }
 
 // Search scans the history from the newest execution back and only as far as needed, so that a search for last night's
-// failures does not read a year of it.
+// failures does not read a year of it. It continues in the archive, and warns of what cannot be read there.
 func Search(c *gateway.Client, q Query) (list api.ExecutionList, err error) {
 	req, err := q.request()
 	if err != nil {
 		return list, err
 	}
+	if list, err = q.searchState(c, req); req.Open || err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		return list, err
+	}
+	list.Executions = api.NotNull(list.Executions)
+	return q.continueInArchive(c, list, err)
+}
+
+func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsRequest) (list api.ExecutionList, err error) {
 	var all []api.Execution
 	var records []*orrerypb.ExecutionRecord
 	for scanned := 0; len(records) < q.Limit; scanned += gateway.ScanPerRequest {
