@@ -21,7 +21,7 @@ import (
 
 // followAudit prints the latest entries, oldest first, and then new ones until it is interrupted. It continues
 // while the cluster is unavailable.
-func followAudit(cmd *cobra.Command, c *client.Client, query client.AuditQuery, since time.Duration, s outputFlags) error {
+func followAudit(cmd *cobra.Command, c *client.Client, query client.AuditQuery, s outputFlags) error {
 	switch {
 	case s.format != "table" && s.format != "json":
 		return usagef("--output %q: expected table or json with --follow", s.format)
@@ -29,9 +29,8 @@ func followAudit(cmd *cobra.Command, c *client.Client, query client.AuditQuery, 
 		return usagef("--watch and --follow exclude each other")
 	case s.every < 100*time.Millisecond:
 		return usagef("--every %s: expected at least 100ms", s.every)
-	}
-	if since > 0 {
-		query.From = time.Now().Add(-since)
+	case !query.To.IsZero():
+		return usagef("--until and --follow exclude each other")
 	}
 	ctx, last := cmd.Context(), uint64(0)
 	rows, err := c.Audit(ctx, query)

@@ -155,31 +155,32 @@ func printOnSuccess(cmd *cobra.Command, err error, text string) error {
 func auditCommand() *cobra.Command {
 	var s outputFlags
 	var query client.AuditQuery
-	var since time.Duration
+	var written period
 	var follow bool
 	cmd := withClient(&cobra.Command{
 		Use:   "audit",
 		Short: "Show the audit log, latest first",
 		Long: "Show the audit log: who changed or ran a job or changed the cluster, with which token, from which\n" +
-			"address and through which member. Entries are kept for three months. The members' logs have them\n" +
-			"too, along with rejected requests. Needs the role admin; any reader can use\n" +
+			"address and through which member. Entries are kept for three months, and longer in an archive. The\n" +
+			"members' logs have them too, along with rejected requests. Needs the role admin; any reader can use\n" +
 			"`orrery job versions` to see who wrote a job.",
 		Args: noArgs("did you mean --job %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		if follow {
-			return followAudit(cmd, c, query, since, s)
+		if err := written.check(); err != nil {
+			return err
+		}
+		if query.From, query.To = written.bounds(time.Now()); follow {
+			return followAudit(cmd, c, query, s)
 		}
 		return show(cmd, s, func(ctx context.Context) ([]api.AuditRow, error) {
-			if since > 0 {
-				query.From = time.Now().Add(-since)
-			}
+			query.From, query.To = written.bounds(time.Now())
 			return c.Audit(ctx, query)
 		}, auditTable)
 	})
 	f := cmd.Flags()
 	f.StringVar(&query.Job, "job", "", "show only changes to this job")
 	f.StringVar(&query.Who, "who", "", "show only actions of this person or token")
-	sinceFlag(f, &since, "show only entries written")
+	written.addFlags(f, "show only entries written")
 	f.BoolVarP(&follow, "follow", "f", false, "show the oldest first, then new entries as they are written; with -o json, one per line")
 	f.IntVar(&query.Limit, "limit", 50, "maximum number to show; 0 shows all")
 	scopeFlag(cmd, "show only entries of this scope")

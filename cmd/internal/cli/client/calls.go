@@ -449,7 +449,7 @@ func (c *Client) PauseWrites(ctx context.Context, paused bool) error {
 // AuditQuery selects audit rows. The zero value selects all.
 type AuditQuery struct {
 	Job, Who string
-	From     time.Time
+	From, To time.Time
 	Limit    int // 0: all
 }
 
@@ -459,10 +459,22 @@ func (c *Client) Audit(ctx context.Context, q AuditQuery) (rows []api.AuditRow, 
 	set(v, "job", q.Job)
 	set(v, "who", q.Who)
 	setFrom(v, q.From)
-	if q.Limit > 0 {
-		v.Set("_end", strconv.Itoa(q.Limit))
+	if !q.To.IsZero() {
+		v.Set("to", q.To.UTC().Format(time.RFC3339Nano))
 	}
-	return rows, c.get(ctx, "/v1/audit", v, &rows)
+	for rows = []api.AuditRow{}; ; {
+		if q.Limit > 0 {
+			v.Set("_end", strconv.Itoa(q.Limit-len(rows)))
+		}
+		var page []api.AuditRow
+		header, err := c.roundTrip(ctx, public.Request{Path: "/v1/audit", Query: v}, &page)
+		rows = append(rows, page...)
+		more := header.Get("X-Orrery-More") // the archive continues
+		if err != nil || more == "" || q.Limit > 0 && len(rows) >= q.Limit {
+			return rows, err
+		}
+		v.Set("before", more)
+	}
 }
 
 // Secrets returns the secrets of the cluster, without their values.

@@ -67,9 +67,6 @@ func (q Query) inArchive(c *gateway.Client, list api.ExecutionList) (search arch
 	if q.Job != "" {
 		job, _ = c.PeekJob(q.Job) // a deleted job has only its last name
 		search.Jobs = []string{q.Job}
-		for _, former := range job.GetState().GetFormerNames() {
-			search.Jobs = append(search.Jobs, former.GetName())
-		}
 	}
 	listed := map[uint64]bool{}
 	for _, x := range list.Executions {

@@ -1,0 +1,23 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// WriteDay is [WriteRows] for all files of a day, but writes its index once. A later WriteRows adds it to runs/index.
+func WriteDay(ctx context.Context, b Bucket, folder string, files map[string][]*orrerypb.ArchiveRow) error {
+	index := map[string]fileEntry{}
+	for name, rows := range files {
+		data, entry, err := encodeFile(rows)
+		if err == nil {
+			err = b.Put(ctx, folder+name, bytes.NewReader(data))
+		}
+		if index[name] = entry; err != nil {
+			return err
+		}
+	}
+	return writeIndex(ctx, b, folder+indexName, index)
+}
