@@ -88,8 +88,9 @@ type Archiver struct {
 	turn  uint64 // grows with each step; other answers and timers are stale
 	stop  func() // the step's timer
 
-	file     *orrerypb.Archived // being written
-	failures int                // in a row
+	file      *orrerypb.Archived // being written
+	failures  int                // in a row
+	hasSealed bool               // in this leadership; only for a knob
 }
 
 type archiverStep uint8
@@ -117,7 +118,7 @@ func (a *Archiver) Receive(msg any) {
 		a.term, a.clock, a.work, a.file, a.failures = m.Term, newLeaderClock(a.env, m), store.ArchiveWork{}, nil, 0
 	case LeadershipLost:
 		a.begin(archiverWaiting)
-		a.term = 0
+		a.term, a.hasSealed = 0, false
 	case ClockSet:
 		a.clock.Clock = m.Clock
 	case ArchiveWorkChanged:
@@ -190,12 +191,13 @@ func (a *Archiver) decide() {
 	switch a.file = nil; {
 	case w.Copy:
 		a.propose(&orrerypb.Command{Body: &orrerypb.Command_CopyHistory{CopyHistory: &orrerypb.CopyHistory{}}})
-	case w.Sealed != "":
+	case w.Sealed != "" && (a.hasSealed || !a.env.Knob(KnobSealAgain)):
 		a.begin(archiverReading)
 		a.env.Send(Address{Actor: StoreName}, ReadSealed{ReplyTo: ArchiverName, Ref: a.turn})
 	case w.Waiting.IsZero():
 		a.begin(archiverWaiting)
-	case w.Flush != 0, w.Full, age.Abs() >= ArchiveEvery, a.env.Chance("archiver-seals-early"):
+	case w.Sealed != "", w.Flush != 0, w.Full, age.Abs() >= ArchiveEvery, a.env.Chance("archiver-seals-early"):
+		a.hasSealed = true
 		a.propose(&orrerypb.Command{Body: &orrerypb.Command_Seal{Seal: &orrerypb.Seal{}}})
 	default:
 		a.begin(archiverWaiting)
@@ -213,6 +215,9 @@ func (a *Archiver) write(m SealedRead) {
 	a.wakeAfter(ArchiveTimeout)
 	a.file = &orrerypb.Archived{Name: w.Sealed, Url: w.URL}
 	a.port.Write(WriteArchive{Ref: a.turn, Location: &orrerypb.ArchiveLocation{Url: w.URL, Endpoint: w.Endpoint, Region: w.Region}, Name: w.Sealed, Rows: m.Rows})
+	if a.env.Knob(KnobDropBeforeWrite) {
+		a.written("")
+	}
 }
 
 // written commits the result of a write. A failure is committed too, so that every member can report it.

@@ -49,6 +49,8 @@ const (
 	KnobNeverRetryProposal          = "never-retry-proposal"
 	KnobForgetOutbox                = "forget-outbox"
 	KnobNeverForget                 = "never-forget"
+	KnobDropBeforeWrite             = "drop-before-write"
+	KnobSealAgain                   = "seal-again"
 	KnobDrainBeforeEffect           = "drain-before-effect"
 	KnobTellEndEarly                = "tell-end-early"
 	KnobAckBeforeCommitWrite        = "ack-before-commit-write"
@@ -107,6 +109,8 @@ var Knobs = append(orrery.Knobs{
 	{Name: KnobNeverRetryProposal, Component: "Scheduler", Breaks: "the scheduler never repeats a decision whose proposal failed"},
 	{Name: KnobForgetOutbox, Component: "Chain", Breaks: "the chain never empties its outbox"},
 	{Name: KnobNeverForget, Component: "Janitor", Breaks: "the janitor forgets nothing"},
+	{Name: KnobDropBeforeWrite, Component: "Archiver", Breaks: "the archiver drops the rows of a file before it is written"},
+	{Name: KnobSealAgain, Component: "Archiver", Breaks: "a new leader seals rows under a new name although its predecessor may have written them"},
 	{Name: KnobDrainBeforeEffect, Component: "Notifier", Breaks: "the notifier drops a notification before it has taken effect"},
 	{Name: KnobTellEndEarly, Component: "Notifier", Breaks: "the notifier reports an end before the start was reported"},
 	{Name: KnobAckBeforeCommitWrite, Component: "Proposer", Breaks: "the proposer confirms a client's write once it is proposed, not committed"},

@@ -72,6 +72,9 @@ func (l *modelAgent) start(model model) {
 	if m.server {
 		l.openServer(&ports)
 	}
+	if m.server && l.release == store.Version && w.scenario.UsesArchive() {
+		ports.Archive = archivePort{l}
+	}
 	all := ports.Actors
 	if model.watch != nil {
 		all = func() []actors.Named { return model.watch(m.identity(), l.incarnation, ports) }

@@ -144,6 +144,9 @@ func (w *World) addClients() {
 		}
 	}
 	w.setUp()
+	if w.scenario.UsesArchive() {
+		w.after(w.scenario.Cluster.ArchiveAt, w.setArchive)
+	}
 }
 
 // setUp writes the settings of the cluster and the jobs of the scenario, parents first. With compat it waits until

@@ -142,8 +142,9 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	return w, nil
 }
 
-// applyKnobs applies the scenario's knobs to a state machine.
+// applyKnobs applies the scenario's knobs and limits to a state machine.
 func (w *World) applyKnobs(state *store.State) {
+	state.LimitArchive(int64(w.scenario.Cluster.ArchiveFileBytes), int64(w.scenario.Cluster.ArchiveOutboxBytes))
 	for _, k := range w.scenario.Knobs {
 		if store.Knobs.Has(k.Name) {
 			state.Mutate(k.Name)

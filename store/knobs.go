@@ -61,6 +61,8 @@ var Knobs = orrery.Knobs{
 	{Name: "ping-claims-nothing", Component: "Store", Breaks: "a run elsewhere does not count for the due time that waits for it"},
 	{Name: "count-repeated-pings", Component: "Store", Breaks: "a ping that its client repeats counts as another run"},
 	{Name: "ignore-capacity", Component: "Store", Breaks: "attempts are assigned beyond the capacity of the cluster's resources"},
+	{Name: "write-before-seal", Component: "Store", Breaks: "a file of the archive also gets the rows that came after it was sealed"},
+	{Name: "seal-again", Component: "Store", Breaks: "a new leader seals rows under a new name although its predecessor may have written them"},
 	{Name: "apply-panics", Component: "Store", Breaks: "each command that runs a job whose name begins with faulty panics in the middle of its changes"},
 	{Name: "diverge", Component: "Store", Breaks: "fences depend on how many commands this server has applied since it started"},
 	{Name: "apply-new-early", Component: "Store", Breaks: "what a later version of Apply does is done before the state was raised to it"},

@@ -49,7 +49,7 @@ func (s *State) SealedRows() (rows []*orrerypb.ArchiveRow) {
 	last := s.meta.Archive.GetSealed().GetLast()
 	s.kv.view(func(t *tx) {
 		t.scan(archiveSpace, "", func(key, value string) bool {
-			if lastNumber(key) > last {
+			if lastNumber(key) > last && (last == 0 || !s.knobs["write-before-seal"]) {
 				return false
 			}
 			row := new(orrerypb.ArchiveRow)

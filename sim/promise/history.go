@@ -58,6 +58,8 @@ type History struct {
 
 	log *ledger // the parsed commits, for the checkers
 
+	Archive Archive
+
 	SourceFaults []time.Duration // when a folder or a broker misbehaved, ascending
 }
 
@@ -467,6 +469,7 @@ func (h *History) Finish(replica *store.State) {
 		})
 	}
 	h.Retained = h.retained(replica)
+	h.Archive.finish(replica)
 	if err := replica.CheckInvariants(); err != nil {
 		h.Panics = append(h.Panics, Panic{At: h.End, Member: "replay", Actor: "state", Reason: err.Error()})
 	}

@@ -109,6 +109,8 @@ func clientOnlyCommand(command *orrerypb.Command) string {
 		return "pause of the scheduler"
 	case *orrerypb.Command_SetClusterConfig:
 		return "change of the settings"
+	case *orrerypb.Command_SetArchive, *orrerypb.Command_FlushArchive:
+		return "command about the archive"
 	case *orrerypb.Command_WriteNamed:
 		return "write of " + b.WriteNamed.GetNamed().GetName()
 	case *orrerypb.Command_StartBackfill, *orrerypb.Command_CancelBackfill:
@@ -156,6 +158,8 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 			maps.Equal(book.GetValues().GetPlain(), b.Book.GetValues().GetPlain())
 	case *orrerypb.Request_CancelBooking:
 		return proto.Equal(command.GetCancelBooking(), b.CancelBooking)
+	case *orrerypb.Request_SetArchive:
+		return proto.Equal(command.GetSetArchive(), b.SetArchive)
 	case *orrerypb.Request_Release:
 		return proto.Equal(command.GetRelease(), b.Release)
 	case *orrerypb.Request_Repair:

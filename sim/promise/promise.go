@@ -52,6 +52,7 @@ var All = []Promise{
 	newPromise("bounded", "mailboxes, timers, logs, disks and the state stay within fixed bounds", bounded),
 	newPromise("notified", "each requested notification is delivered at least once before it leaves the outbox", notified),
 	newPromise("counted", "each job's counts of successes and errors are correct", counted),
+	newPromise("archived", "each end is in exactly one file of the archive, in its outbox or in a named gap; a file's rows never change, and a flush empties the outbox", archived),
 	newPromise("own-promises", "the scenario's promises about its jobs hold", needsScenario),
 	newPromise("calm", "the cluster settles soon after the last fault, and stays stable", clusterSettles),
 }

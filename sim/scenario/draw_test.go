@@ -100,6 +100,8 @@ func drawEquipment(t *rapid.T, s *Scenario) {
 		HistoryMaxBytes: rapid.IntRange(0, maxCount).Draw(t, "history"), HistoryMaxAge: drawOptional(t),
 		RequestsKept: rapid.IntRange(0, maxCount).Draw(t, "requests"), RequestsMaxAge: drawOptional(t), DkronPlacement: rapid.Bool().Draw(t, "dkron"),
 		Compat: drawMaybe(t, compats), NotifyWhen: drawMaybe(t, news),
+		ArchiveAt: drawOptional(t), ArchiveAway: drawRange(t, 0, time.Minute),
+		ArchiveFileBytes: rapid.IntRange(0, maxCount).Draw(t, "file"), ArchiveOutboxBytes: rapid.IntRange(0, maxCount).Draw(t, "outbox"),
 	}
 }
 

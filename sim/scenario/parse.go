@@ -282,6 +282,10 @@ var clusterOptions = []option[Cluster]{
 	bare("dkron-placement", func(c *Cluster) *bool { return &c.DkronPlacement }),
 	choice("compat", compats, func(c *Cluster) *Compat { return &c.Compat }),
 	choice("notify-when", news, func(c *Cluster) *News { return &c.NotifyWhen }),
+	duration("archive-at", func(c *Cluster) *time.Duration { return &c.ArchiveAt }),
+	scalar("archive-away", func(c *Cluster) *Range { return &c.ArchiveAway }, (*line).span, Range.String),
+	number("archive-file-bytes", "a number of bytes", func(c *Cluster) *int { return &c.ArchiveFileBytes }),
+	number("archive-outbox-bytes", "a number of bytes", func(c *Cluster) *int { return &c.ArchiveOutboxBytes }),
 }
 
 func (p *parser) cluster(l *line) { readAtLeastOne(l, "the cluster", clusterOptions, &p.s.Cluster) }

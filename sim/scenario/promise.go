@@ -79,6 +79,7 @@ const (
 	InTurn              PromiseName = "in-turn"
 	Heard               PromiseName = "heard"
 	Apart               PromiseName = "apart"
+	Archived            PromiseName = "archived"
 	Calm                PromiseName = "calm"
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
 )
@@ -101,7 +102,7 @@ var promiseNames = []PromiseName{
 	EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
 	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
-	Booked, Handed, Mended, WithinCapacity, InTurn, Heard, Apart, Calm, OwnPromises,
+	Booked, Handed, Mended, WithinCapacity, InTurn, Heard, Apart, Archived, Calm, OwnPromises,
 }
 
 // promises has the titles, in the order of promiseNames.

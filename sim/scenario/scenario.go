@@ -100,7 +100,15 @@ type Cluster struct {
 	DkronPlacement  bool   // jobs without a number of members run on all that match
 	Compat          Compat // of jobs that name none
 	NotifyWhen      News   // what the members' receivers are notified of, besides starts and ends; "": the product's default
+
+	ArchiveAt          time.Duration // when the archive is set; 0: never
+	ArchiveAway        Range         // from when until when all writes to it fail or hang
+	ArchiveFileBytes   int           // of the rows that fill a file
+	ArchiveOutboxBytes int           // of the rows that may wait
 }
+
+// UsesArchive reports whether the cluster gets an archive.
+func (s *Scenario) UsesArchive() bool { return s.Cluster.ArchiveAt != 0 }
 
 // News is a kind of notification about a job.
 type News string

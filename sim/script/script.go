@@ -141,6 +141,9 @@ func Judge(s *scenario.Scenario, jobs *Jobs, h *promise.History, unseen map[stri
 		if p.Name == string(scenario.OwnPromises) && !slices.ContainsFunc(s.Promises, func(x scenario.Promise) bool { return x.Name == scenario.OwnPromises }) {
 			continue
 		}
+		if p.Name == string(scenario.Archived) && !s.UsesArchive() {
+			continue
+		}
 		if why, not := unseen[p.Name]; not {
 			verdicts = append(verdicts, promise.Verdict{Promise: p.Name, Notes: []string{why}})
 			continue

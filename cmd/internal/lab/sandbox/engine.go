@@ -112,6 +112,9 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 	if s.UsesPings() || s.UsesScopes() {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have pings, scopes or users: only the model can", s.Name))
 	}
+	if s.UsesArchive() {
+		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have an archive: only the model can", s.Name))
+	}
 	if s.UsesTriggers() {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have files or messages: only the model can", s.Name))
 	}

@@ -48,6 +48,9 @@ func Check(s *scenario.Scenario) error {
 	if s.UsesPings() || s.UsesScopes() {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have pings, scopes or users: only the model can", s.Name))
 	}
+	if s.UsesArchive() {
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot have an archive: only the model can", s.Name))
+	}
 	if s.UsesTriggers() {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have files or messages: only the model can", s.Name))
 	}

@@ -1,0 +1,110 @@
+package actors
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+type fakeArchive struct{ writes []WriteArchive }
+
+func (a *fakeArchive) Write(w WriteArchive) { a.writes = append(a.writes, w) }
+
+var sealedWork = store.ArchiveWork{URL: "s3://one", Sealed: "runs/file", Waiting: fakeEpoch}
+
+func newTestArchiver(work store.ArchiveWork) (*fakeEnv, *fakeArchive) {
+	env, port := newFakeEnv("m1"), &fakeArchive{}
+	env.actor = NewArchiver(env, port)
+	env.give(Start{}, gained(env, 1, time.Time{}), ArchiveWorkChanged{work})
+	return env, port
+}
+
+// beginWrite answers the Archiver's question for the rows, and returns the write.
+func (a *fakeArchive) beginWrite(t *testing.T, env *fakeEnv, work store.ArchiveWork) WriteArchive {
+	t.Helper()
+	a.writes = nil
+	env.give(SealedRead{Ref: asked[ReadSealed](t, env).Ref, Work: work, Rows: []*orrerypb.ArchiveRow{{Number: 1}}})
+	if sent := env.taken(); len(a.writes) != 1 || len(sent) != 0 {
+		t.Fatalf("%d writes, and %v was sent before their answer", len(a.writes), sent)
+	}
+	return a.writes[0]
+}
+
+// commitResult applies the Archiver's report, and returns it.
+func commitResult(t *testing.T, env *fakeEnv) *orrerypb.Archived {
+	t.Helper()
+	p := asked[Propose](t, env)
+	env.give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}})
+	return p.Command.GetArchived()
+}
+
+func TestArchiverSealsWhatIsOldManyOrFlushed(t *testing.T) {
+	for name, c := range map[string]struct {
+		work  store.ArchiveWork
+		after time.Duration
+	}{
+		"young":           {store.ArchiveWork{Waiting: fakeEpoch.Add(-time.Minute)}, ArchiveEvery - time.Minute},
+		"many":            {store.ArchiveWork{Waiting: fakeEpoch, Full: true}, 0},
+		"flushed":         {store.ArchiveWork{Waiting: fakeEpoch, Flush: 1}, 0},
+		"from the future": {store.ArchiveWork{Waiting: fakeEpoch.AddDate(1, 0, 0)}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			env, _ := newTestArchiver(c.work)
+			if c.after > 0 {
+				if env.pass(c.after - 1); len(env.taken()) > 0 {
+					t.Fatal("it did not wait")
+				}
+				env.pass(1)
+			}
+			if p := asked[Propose](t, env); p.Command.GetSeal() == nil || p.Term != 1 {
+				t.Errorf("it proposed %+v", p)
+			}
+		})
+	}
+}
+
+func TestANewLeaderWritesTheSealedFile(t *testing.T) {
+	env, port := newTestArchiver(sealedWork)
+	former := port.beginWrite(t, env, sealedWork)
+	env.give(LeadershipLost{1}, gained(env, 3, time.Time{}), ArchiveWorkChanged{sealedWork})
+	write := port.beginWrite(t, env, sealedWork)
+	if env.give(ArchiveWritten{Ref: former.Ref, Err: "late"}); len(env.taken()) > 0 {
+		t.Fatal("it acted on the answer to a former leadership")
+	}
+	env.give(ArchiveWritten{Ref: write.Ref}, ArchiveWritten{Ref: write.Ref})
+	if got := commitResult(t, env); write.Name != "runs/file" || got.GetName() != write.Name || got.Url != "s3://one" || got.Error != "" {
+		t.Errorf("it wrote %s, and reported %v", write.Name, got)
+	}
+}
+
+func TestArchiverRepeatsAFailedWrite(t *testing.T) {
+	env, port := newTestArchiver(sealedWork)
+	for _, pause := range []time.Duration{1, 2, 4, 8, 16, 32, 60, 60} {
+		write := port.beginWrite(t, env, sealedWork)
+		if pause == 2 {
+			env.pass(ArchiveTimeout)
+		} else {
+			env.give(ArchiveWritten{Ref: write.Ref, Err: "503"})
+		}
+		if got := commitResult(t, env); got.GetError() == "" {
+			t.Fatalf("a failure was reported as %v", got)
+		}
+		if env.pass(pause*time.Second - 1); len(env.taken()) > 0 {
+			t.Fatalf("it did not pause for %d s", pause)
+		}
+		env.pass(1)
+	}
+	env.give(ArchiveWritten{Ref: port.beginWrite(t, env, sealedWork).Ref, Err: "503"})
+	commitResult(t, env)
+	work := sealedWork
+	work.Flush = 1
+	env.give(ArchiveWorkChanged{work})
+	port.beginWrite(t, env, work) // a flush ends the pause
+	work.Endpoint = "https://other"
+	env.give(ArchiveWorkChanged{work})
+	if write := port.beginWrite(t, env, work); write.Location.Endpoint != work.Endpoint { // and a new address a write that hangs
+		t.Errorf("it wrote to %v", write.Location)
+	}
+}

@@ -1,0 +1,190 @@
+package promise
+
+import (
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Archive is what happened to the cluster's archive. The zero value means that there was none.
+type Archive struct {
+	Writes []ArchiveWrite
+	Outbox []*orrerypb.ArchiveRow // at the end, but for audit entries
+	Kept   []orrery.ExecutionID   // the closed executions in the state at the end
+}
+
+// ArchiveWrite is one try to write a file.
+type ArchiveWrite struct {
+	At     time.Duration
+	Name   string
+	Rows   []*orrerypb.ArchiveRow
+	Stored bool // by the end of the run, whatever the answer was
+}
+
+// finish records what the state has at the end.
+func (a *Archive) finish(replica *store.State) {
+	if replica.Meta().GetArchive() == nil {
+		return
+	}
+	for list := (&orrerypb.ListArchiveRowsRequest{}); ; {
+		page := replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListArchiveRows{ListArchiveRows: list}})
+		if a.Outbox, list.Before = append(a.Outbox, page.ArchiveRows...), page.More; page.More == 0 {
+			break
+		}
+	}
+	for _, x := range replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}}}).Executions {
+		if x.Outcome != 0 {
+			a.Kept = append(a.Kept, orrery.ExecutionID(x.Id))
+		}
+	}
+}
+
+// flushTakes is how long a healed cluster may take to write its outbox: some hundred files of a few rows.
+const flushTakes = 30 * time.Second
+
+// archived compares the ends in the log with the files that were stored and the outbox. The archive owes each end
+// from its setting on, and each earlier one that the state still has.
+func archived(t *checker) {
+	set, flushed := t.archiveCommits()
+	if set == nil {
+		return
+	}
+	stored := t.checkArchiveFiles()
+	all := slices.Clone(stored)
+	inFile := map[uint64]bool{}
+	for _, row := range stored {
+		inFile[row.Number] = true
+	}
+	for _, row := range t.Archive.Outbox {
+		if !inFile[row.Number] { // otherwise its file is sealed and stored
+			all = append(all, row)
+		}
+	}
+	t.checkRepeats(all)
+	found, written := indexRows(all), indexRows(stored)
+	kept := map[uint64]bool{}
+	for _, id := range t.Archive.Kept {
+		kept[uint64(id)] = true
+	}
+	var inGaps uint64
+	for i := range t.Commits {
+		c := &t.Commits[i]
+		for _, e := range c.Events {
+			isEnd := e.Kind == store.EventExecutionClosed || e.Kind == store.EventSkipped
+			if !isEnd || c.Index <= set.Index && (flushed == nil || !kept[e.Execution]) {
+				continue
+			}
+			t.checks++
+			switch {
+			case !found.has(e) && !found.inGap(e):
+				t.violation(c.At, "execution %d of %s ended at %s, and is neither in a file of the archive, nor in its outbox, nor in a gap", e.Execution, e.Job, moment(c.At))
+			case flushed != nil && c.Index <= flushed.Index && !written.has(e) && !written.inGap(e):
+				t.violation(flushed.At, "execution %d of %s ended at %s, and is not written although the archive was flushed at %s", e.Execution, e.Job, moment(c.At), moment(flushed.At))
+			case !found.has(e) && e.Kind == store.EventExecutionClosed:
+				inGaps++
+			}
+		}
+	}
+	if inGaps > found.gapped {
+		t.violation(t.End, "the archive lacks %d executions, and its gaps name only %d", inGaps, found.gapped)
+	}
+}
+
+// archiveCommits returns the entry that set the archive, and the first that flushed it in time to be done by the end.
+// Either may be nil.
+func (t *checker) archiveCommits() (set, flushed *Commit) {
+	for i := range t.Commits {
+		c := &t.Commits[i]
+		for n, command := range c.Entry.GetCommands() {
+			switch {
+			case !admitted(c) || !effective(c, n):
+			case command.GetSetArchive() != nil && set == nil:
+				set = c
+			case command.GetFlushArchive() != nil && c.At >= t.Healed && c.At+flushTakes <= t.End && !t.Stopped:
+				return set, c
+			}
+		}
+	}
+	return set, nil
+}
+
+// checkArchiveFiles checks that no name gets different rows, and no row two names. It returns the stored rows.
+func (t *checker) checkArchiveFiles() (stored []*orrerypb.ArchiveRow) {
+	first, isStored, nameOf := map[string]*ArchiveWrite{}, map[string]bool{}, map[uint64]string{}
+	for i := range t.Archive.Writes {
+		w := &t.Archive.Writes[i]
+		t.checks++
+		if former := first[w.Name]; former == nil {
+			first[w.Name] = w
+		} else if !slices.EqualFunc(former.Rows, w.Rows, func(a, b *orrerypb.ArchiveRow) bool { return proto.Equal(a, b) }) {
+			t.violation(w.At, "%s was written with %d rows at %s, and with %d other rows at %s", w.Name, len(former.Rows), moment(former.At), len(w.Rows), moment(w.At))
+		}
+		if !w.Stored || isStored[w.Name] {
+			continue
+		}
+		isStored[w.Name] = true
+		for _, row := range w.Rows {
+			if other := nameOf[row.Number]; other != "" {
+				t.violation(w.At, "row %d is in %s, and was written to %s too at %s", row.Number, other, w.Name, moment(w.At))
+				continue
+			}
+			nameOf[row.Number], stored = w.Name, append(stored, row)
+		}
+	}
+	return stored
+}
+
+// checkRepeats checks that an execution only has a further row if it has changed.
+func (t *checker) checkRepeats(rows []*orrerypb.ArchiveRow) {
+	latest := map[uint64]*orrerypb.ExecutionRecord{}
+	for _, row := range rows {
+		if row.GetExecution() == nil {
+			continue
+		}
+		x := proto.CloneOf(row.GetExecution())
+		if x.ArchiveRow = 0; proto.Equal(latest[x.Id], x) {
+			t.violation(t.wall(row.AddedNs), "execution %d of %s is in the archive twice, the second time as row %d", x.Id, x.JobName, row.Number)
+		}
+		latest[x.Id] = x
+	}
+}
+
+// rowIndex finds the ends in some rows.
+type rowIndex struct {
+	outcomes map[uint64]uint32                      // by execution
+	skips    map[uint64][]*orrerypb.ExecutionRecord // by job
+	gaps     []*orrerypb.ArchiveGap
+	gapped   uint64 // executions in those
+}
+
+func indexRows(rows []*orrerypb.ArchiveRow) rowIndex {
+	in := rowIndex{outcomes: map[uint64]uint32{}, skips: map[uint64][]*orrerypb.ExecutionRecord{}}
+	for _, row := range rows {
+		if gap := row.GetGap(); gap != nil {
+			in.gaps, in.gapped = append(in.gaps, gap), in.gapped+gap.Executions
+		} else if x := row.GetExecution(); x != nil {
+			if in.outcomes[x.Id] = x.Outcome; x.Skips > 1 {
+				in.skips[x.Uid] = append(in.skips[x.Uid], x)
+			}
+		}
+	}
+	return in
+}
+
+// has reports whether an end has its own row, or is one of the skips of another.
+func (in rowIndex) has(e *orrerypb.Event) bool {
+	return in.outcomes[e.Execution] == e.Outcome || e.Kind == store.EventSkipped &&
+		slices.ContainsFunc(in.skips[e.Uid], func(x *orrerypb.ExecutionRecord) bool { return x.DueNs <= e.DueNs && e.DueNs <= x.SkippedToNs })
+}
+
+// inGap reports whether an end may be in a gap. A row of several skips has the time of the last one.
+func (in rowIndex) inGap(e *orrerypb.Event) bool {
+	return slices.ContainsFunc(in.gaps, func(gap *orrerypb.ArchiveGap) bool {
+		return e.AtNs <= gap.ToNs && (gap.FromNs <= e.AtNs || e.Kind == store.EventSkipped)
+	})
+}
