@@ -56,6 +56,7 @@ func benchCommand() *cobra.Command {
 	f.IntVar(&o.Clients, "clients", 32, "number of concurrent clients")
 	f.DurationVar(&o.Duration, "duration", time.Minute, "duration of each load")
 	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after another (default: 100,1000,2000; for shell 100,200,400,800; for burst, calendar and lock 1000; for bookings 200)")
+	f.BoolVar(&o.Archive, "archive", false, "for executions: repeat each load with an archive on a stand-in for S3, and with one that hangs")
 	f.IntVar(&o.Kills, "kills", 20, "number of leaders to kill or stop")
 	f.IntVar(&o.Idle, "idle", 0, "number of idle jobs in the cluster during failovers")
 	f.IntSliceVar(&o.Jobs, "jobs", []int{1_000, 10_000, 100_000}, "job counts for scale")
@@ -135,6 +136,9 @@ func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench
 	}
 	if slices.ContainsFunc(slices.Concat(o.Rates, o.Jobs, []int{o.Bookings}), func(n int) bool { return n < 1 }) {
 		return usagef("--rate, --jobs and --bookings: expected numbers from 1")
+	}
+	if o.Archive && (o.Addr != "" || !slices.ContainsFunc(chosen, func(m bench.Measurement) bool { return m.Name == "executions" })) {
+		return usagef("--archive: expected the measurement executions, without --addr")
 	}
 	if o.Program, err = os.Executable(); err != nil {
 		return err

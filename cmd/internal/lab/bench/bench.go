@@ -44,6 +44,7 @@ type Options struct {
 	Idle     int           // jobs that never run, present while leaders are killed
 	Jobs     []int         // job counts for the scale measurement
 	Bookings int           // that wait during the measurement of bookings
+	Archive  bool          // measure each rate of executions again with an archive, and with one that hangs; not with Addr
 
 	Say func(format string, args ...any) // reports progress
 }

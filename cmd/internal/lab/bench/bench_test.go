@@ -34,7 +34,8 @@ func TestARealClusterIsMeasured_long(t *testing.T) {
 	defer cancel()
 	b := New(Options{
 		Program: programs.Agent, Servers: 1, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Duration: 2 * time.Second, Rates: []int{20}, Bookings: 10,
-		Say: t.Logf,
+		Archive: true,
+		Say:     t.Logf,
 	})
 	var all sync.WaitGroup // they mostly wait
 	defer all.Wait()
@@ -53,7 +54,7 @@ func TestARealClusterIsMeasured_long(t *testing.T) {
 			}
 		})
 	}
-	for name, rows := range map[string]int{"executions": 1, "calendar": 2, "bookings": 2, "lock": 2} {
+	for name, rows := range map[string]int{"executions": 3, "calendar": 2, "bookings": 2, "lock": 2} {
 		m := measurement(t, name)
 		all.Go(func() {
 			r, err := b.Run(ctx, m)

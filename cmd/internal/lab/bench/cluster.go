@@ -48,6 +48,7 @@ func (b *Bench) start(ctx context.Context) (*cluster, error) {
 	maps.Copy(settings, b.opts.Settings)
 	c.live, err = live.New(live.Options{
 		Programs: live.Programs{Agent: b.opts.Program}, Servers: b.opts.Servers, Dir: dir, Settings: settings, Direct: !b.opts.Links,
+		Env: b.environment(),
 	})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))

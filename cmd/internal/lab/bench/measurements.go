@@ -30,7 +30,14 @@ func (b *Bench) lateness(ctx context.Context, r *Result) error {
 
 func (b *Bench) executions(ctx context.Context, r *Result) error {
 	return b.eachRate([]int{100, 1_000, 2_000}, func(rate int) error {
-		return b.load(ctx, r, periodicLoad{jobs: rate, period: time.Second, spread: true})
+		t := periodicLoad{jobs: rate, period: time.Second, spread: true}
+		if err := b.load(ctx, r, t); err != nil || !b.opts.Archive {
+			return err
+		}
+		if err := b.loadArchived(ctx, r, t, false); err != nil {
+			return err
+		}
+		return b.loadArchived(ctx, r, t, true)
 	})
 }
 

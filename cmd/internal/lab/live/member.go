@@ -258,6 +258,7 @@ func (m *Member) Start(args ...string) error {
 	cmd := exec.Command(m.program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = m.Dir, log, log
 	cmd.Env = append(environ(), "LIVE_MEMBER="+m.marker(), "ORRERY_JOB_ENV=LIVE_MEMBER", "GOTRACEBACK=crash") // otherwise only root could read the environment
+	cmd.Env = append(cmd.Env, m.cluster.opts.Env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := forker().start(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", m.Name, err)
