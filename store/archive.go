@@ -340,7 +340,8 @@ func (c *transaction) copyRecord(key string) {
 	a := c.meta.Archive
 	lacks := func(n uint64) bool { return n <= a.Began || a.Copy.DroppedAfter < n && n <= a.Copy.DroppedTo }
 	if strings.HasPrefix(key, closedSpace) {
-		if x := c.execution(lastNumber(key)); lacks(x.ArchiveRow) {
+		// What a restore has ended may have ended otherwise, and be archived so.
+		if x := c.execution(lastNumber(key)); lacks(x.ArchiveRow) && x.Cancelling != string(orrery.ReasonRestored) {
 			c.save(x)
 			c.archive(x)
 		}

@@ -288,7 +288,7 @@ func TestRestoreKeepsTheArchive(t *testing.T) {
 		t.Errorf("a new cluster has taken over the backup's archive: %+v", w)
 	}
 	fresh.set("s3://one")
-	if files := strings.Join(fresh.drain(), " "); strings.Contains(files, "a 1 ") || !strings.Contains(files, "a 2 succeeded") {
+	if files := strings.Join(fresh.drain(), " "); strings.Contains(files, "a 1 ") || strings.Contains(files, "a 3 ") || !strings.Contains(files, "a 2 succeeded") {
 		t.Errorf("a new cluster continues the archive with %q", files)
 	}
 }

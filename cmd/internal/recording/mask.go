@@ -28,7 +28,7 @@ var maskedFields = map[protoreflect.FullName]bool{
 	"orrery.v1.SecretView.sealed": true, "orrery.v1.Values.sealed": true, "orrery.v1.JobTrigger.options": true, "orrery.v1.WatchedTrigger.secrets": true,
 	"orrery.v1.Scope.notify": true, "orrery.v1.Body.content": true,
 	"orrery.v1.Handed.output": true, "orrery.v1.Handed.stdout": true, "orrery.v1.Handed.sealed": true, "orrery.v1.Parent.stdout": true,
-	"orrery.v1.Repair.sealed": true, "orrery.v1.ExecutionRecord.sealed_results": true,
+	"orrery.v1.Value.value": true, "orrery.v1.Repair.sealed": true, "orrery.v1.ExecutionRecord.sealed_results": true,
 }
 
 // maybeSecretFields lists the message fields whose values are masked only if they look like secrets.

@@ -169,6 +169,8 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 		if repair := (&orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: body.Repair}}); store.KnowsRetries(store.NeedsVersion(repair)) {
 			command, code = repair, orrery.Conflict
 		}
+	case *orrerypb.Request_SetArchive:
+		command.Body, code = &orrerypb.Command_SetArchive{SetArchive: body.SetArchive}, orrery.Conflict
 	case *orrerypb.Request_Config:
 		command.Body, code = &orrerypb.Command_SetClusterConfig{SetClusterConfig: body.Config}, orrery.Conflict
 	}
