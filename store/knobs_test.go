@@ -85,6 +85,9 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"repair-runs-twice":        {"raise-version 6\n put a\n put b needs=a:always\n run a\n work 1 fail\n chain 1 b\n mark-done 1", script},
 		"never-pause-after":        {"raise-version 6\n put a pause_after=1 next=10s\n fire a fires=10s\n work 1 fail", script},
 
+		"write-before-seal": {"raise-version 7\n set-archive s3://a\n put a by=anna\n seal\n put b by=anna\n sealed", script},
+		"seal-again":        {"raise-version 7\n set-archive s3://a\n put a by=anna\n seal\n at 1s\n seal\n sealed", script},
+
 		"apply-new-early":        {"put a", invariants},
 		"old-record-drops-field": {"put a next=10s\n raise-version 3\n run a\n jobs", script},
 

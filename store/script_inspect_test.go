@@ -52,6 +52,8 @@ func (s *script) inspect(verb string, o options) string {
 			b.WriteString(renderAudit(row))
 		}
 		fmt.Fprintf(&b, "%d in all\n", r.Total)
+	case "sealed":
+		fmt.Fprintf(&b, "%s: %s\n", s.state.ArchiveWork().Sealed, describeRows(s.state.SealedRows()))
 	case "secrets":
 		for _, secret := range s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListSecrets{ListSecrets: &orrerypb.ListSecretsRequest{}}}).Secrets {
 			fmt.Fprintf(&b, "%s set %s by %s, admin %v, %d jobs: %s\n", secret.Name, since(secret.SetNs), secret.Author.GetWho(), secret.Admin, secret.Uses, strings.Join(secret.Jobs, ", "))

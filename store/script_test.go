@@ -337,6 +337,10 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		return &orrerypb.Command{Body: &orrerypb.Command_CancelBooking{CancelBooking: &orrerypb.CancelBooking{Job: o.rest[0], Key: o.rest[1]}}}
 	case "drop": // a kind and a name
 		return writeNamed(o, &orrerypb.Named{Kind: o.rest[0], Name: o.rest[1]}, &orrerypb.WriteNamed{Delete: true})
+	case "set-archive":
+		return &orrerypb.Command{Body: &orrerypb.Command_SetArchive{SetArchive: &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: o.rest[0]}}}}
+	case "seal":
+		return &orrerypb.Command{Body: &orrerypb.Command_Seal{Seal: &orrerypb.Seal{}}}
 	case "set-secret":
 		return &orrerypb.Command{Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{
 			Name: o.rest[0], Sealed: []byte("sealed " + o.rest[0]), Admin: o.flag("admin"), Scope: o.text("scope", ""),
