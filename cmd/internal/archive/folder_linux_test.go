@@ -1,0 +1,45 @@
+package archive_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+func TestAFullFolderIsRefused(t *testing.T) {
+	longtest.NeedRoot(t)
+	dir := t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=4k"); err != nil {
+		longtest.Missing(t, "root", err)
+	}
+	defer syscall.Unmount(dir, syscall.MNT_DETACH)
+	b := openFolder(t, dir)
+	put(t, b, "ballast", "takes the only page")
+	_, err := archive.Check(t.Context(), b, "s1")
+	wantError(t, err, orrery.Unavailable, "checks/s1: no space left on device")
+	if left, _ := os.ReadDir(filepath.Join(dir, "checks")); len(left) > 0 {
+		t.Errorf("%v was left behind", left)
+	}
+}
+
+// Opening a pipe blocks, as a share does that is away.
+func TestCallsToAHangingFolderEndWithTheirContext(t *testing.T) {
+	pipe := filepath.Join(t.TempDir(), "a")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	_, err := openFolder(t, filepath.Dir(pipe)).Get(ctx, "a")
+	wantError(t, err, orrery.Unavailable, "no answer in time")
+	if other, err := os.OpenFile(pipe, os.O_RDWR, 0); err == nil { // ends the call
+		other.Close()
+	}
+}
