@@ -744,6 +744,17 @@ const (
 	NeedAlways  = job.NeedAlways
 )
 
+// CheckJobName checks the name of a job. See [job.CheckName].
+func CheckJobName(name string) error { return job.CheckName(name) }
+
+// DueTimesFollowName reports whether a job would be due at other times under another name. See [job.DueTimesFollowName].
+func DueTimesFollowName(j Job) bool { return job.DueTimesFollowName(j) }
+
+// RenameInPaths returns the From of a job's parameters after a needed job is renamed. See [job.RenameInPaths].
+func RenameInPaths(j Job, from, to string) (paths map[string]string, ambiguous string) {
+	return job.RenameInPaths(j, from, to)
+}
+
 // FindCycle returns the shortest cycle of needs through name, as a path of job names that begins and ends with name,
 // or nil if there is none. See [job.FindCycle].
 func FindCycle(name string, needs func(job string) []string) []string {
@@ -966,6 +977,9 @@ type PausePlan = pause.Plan
 
 // ParsePause computes the windows of a valid pause. See [pause.Parse].
 func ParsePause(p Pause, cfg ClusterConfig) (*PausePlan, error) { return pause.Parse(p, cfg) }
+
+// IsPauseNamed reports whether [FreePauseName] could return a name. See [pause.IsNamed].
+func IsPauseNamed(name, usual string) bool { return pause.IsNamed(name, usual) }
 
 // FreePauseName returns a name for a pause that is not taken. See [pause.FreeName].
 func FreePauseName(usual string, taken func(name string) bool) string {

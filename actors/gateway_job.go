@@ -56,6 +56,20 @@ func (e jobEdit) delete(request *orrerypb.JobRequest) *orrerypb.Command_DeleteJo
 	}}
 }
 
+// rename returns the command that renames the job. Its due times stay, unless its schedule derives them from the name.
+func (e jobEdit) rename(request *orrerypb.RenameJobRequest) (*orrerypb.Command_RenameJob, error) {
+	command := &orrerypb.RenameJob{Job: request.GetName(), To: request.GetTo(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base()}
+	err := orrery.CheckJobName(command.To)
+	if err == nil && e.Definition != nil && orrery.DueTimesFollowName(e.Job) {
+		renamed, settled := e.Job, e.settle()
+		renamed.Name = command.To
+		var next time.Time
+		next, err = e.next(renamed, settled)
+		command.MovesDue, command.Settle, command.NextNs = true, decisionOrNil(settled), wire.Nanos(next)
+	}
+	return &orrerypb.Command_RenameJob{RenameJob: command}, err
+}
+
 // toggle returns the absolute command for a request that may be a flip. Due times while a job
 // was disabled are not caught up.
 func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetEnabled, error) {

@@ -25,6 +25,8 @@ func contended(r *orrerypb.Request) (job string, yes bool) {
 		return b.PutJob.GetJob().GetName(), true
 	case *orrerypb.Request_DeleteJob:
 		return b.DeleteJob.GetName(), true
+	case *orrerypb.Request_RenameJob:
+		return b.RenameJob.GetName(), true
 	case *orrerypb.Request_Toggle:
 		return b.Toggle.GetName(), true
 	case *orrerypb.Request_Book, *orrerypb.Request_WriteNamed:

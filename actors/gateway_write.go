@@ -146,6 +146,9 @@ func (g *Gateway) jobRead(m JobRead) {
 		command.Body, err = edit.run(b.RunForDate)
 	case *orrerypb.Request_DeleteJob:
 		command.Body = edit.delete(b.DeleteJob)
+	case *orrerypb.Request_RenameJob:
+		command.Body, err = edit.rename(b.RenameJob)
+		err = cmp.Or(err, g.checkRaised(command, m.Version))
 	case *orrerypb.Request_Toggle:
 		command.Body, err = edit.toggle(b.Toggle)
 	case *orrerypb.Request_Backfill:

@@ -50,6 +50,8 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.deleteJob(body.DeleteJob)
 	case *orrerypb.Command_Detach:
 		answer = c.detach(body.Detach)
+	case *orrerypb.Command_RenameJob:
+		answer = c.renameJob(body.RenameJob)
 	case *orrerypb.Command_SetEnabled:
 		answer = c.setEnabled(body.SetEnabled)
 	case *orrerypb.Command_Fire:

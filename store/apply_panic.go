@@ -173,7 +173,7 @@ func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
 	e := &orrerypb.Event{
 		Kind: EventCommandPanicked, Index: s.index, AtNs: c.AtNs, Reason: fmt.Sprintf("%s: %s", kind, reason),
 		Job: cmp.Or(c.GetPutJob().GetJob().GetName(), c.GetDeleteJob().GetName(), c.GetSetEnabled().GetName(),
-			c.GetClearHistory().GetJob(), c.GetBook().GetRequest().GetName(), run.GetManual().GetJob(), run.GetBackfill().GetJob()),
+			c.GetClearHistory().GetJob(), c.GetRenameJob().GetJob(), c.GetBook().GetRequest().GetName(), run.GetManual().GetJob(), run.GetBackfill().GetJob()),
 		Uid: cmp.Or(first(c.GetFire().GetItems()).GetUid(), run.GetChain().GetChild(), c.GetCheckFinish().GetUid(), c.GetPing().GetBase().GetUid()),
 		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetRepair().GetExecution(), c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
 			first(c.GetFinish().GetItems()).GetAttempt().GetExecution(), first(c.GetLost().GetItems()).GetAttempt().GetExecution()),

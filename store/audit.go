@@ -21,6 +21,7 @@ const (
 	ActionUpdateJob        = "update_job"
 	ActionDeleteJob        = "delete_job"
 	ActionDetachJob        = "detach_job"
+	ActionRenameJob        = "rename_job"
 	ActionEnableJob        = "enable_job"
 	ActionDisableJob       = "disable_job"
 	ActionRunJob           = "run_job"
@@ -240,6 +241,7 @@ func surplusAudit(t *tx, f *orrerypb.Forget) (key string, ok bool) {
 }
 
 var (
+	auditAt     = fieldOf((*orrerypb.AuditRecord)(nil), "at_ns")
 	auditAuthor = fieldOf((*orrerypb.AuditRecord)(nil), "author")
 	auditJob    = fieldOf((*orrerypb.AuditRecord)(nil), "job")
 	auditScope  = fieldOf((*orrerypb.AuditRecord)(nil), "scope")
@@ -277,7 +279,7 @@ func (q query) audit(req *orrerypb.ListAuditRequest, r *orrerypb.Response) (err 
 		l.keep = append(l.keep, func(row *lazyAudit) bool { return q.sees(row.text(auditScope)) })
 	}
 	if req.Job != "" {
-		l.keep = append(l.keep, func(row *lazyAudit) bool { return row.text(auditJob) == req.Job })
+		l.keep = append(l.keep, q.isAbout(req.Job))
 	}
 	if req.Who != "" {
 		l.keep = append(l.keep, func(row *lazyAudit) bool { return row.text(auditAuthor, authorWho) == req.Who })

@@ -76,6 +76,7 @@ func (s *State) work() Work {
 			w.early[j.Name] = j.Early
 		}
 		w.bookings, w.archive = startedBookings(t), s.keptArchive(t)
+		w.addFormerNames(t)
 		w.tokens, w.lastToken = findTokens(t, func(string) bool { return true }), s.meta.LastToken
 		t.scan(bootSpace, "", func(key, value string) bool {
 			w.starts[key] = value

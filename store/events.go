@@ -11,6 +11,7 @@ import (
 const (
 	EventJobPut      = "job_put"      // next
 	EventJobDeleted  = "job_deleted"  // reason: over, if no client requested it
+	EventJobRenamed  = "job_renamed"  // job is the former name, name the new one; job_put follows
 	EventJobOver     = "job_over"     // ephemeral and done; stays for jobs that need it, and is not due
 	EventJobEnabled  = "job_enabled"  // next
 	EventJobDisabled = "job_disabled" //

@@ -133,7 +133,7 @@ func (c *transaction) getsSecretsOf(j *job, scope string) bool {
 
 // receive returns what a job gets of its parents.
 func (c *transaction) receive(j *job, parents []*orrerypb.Parent) []*orrerypb.Parent {
-	parents = slices.Clone(parents)
+	parents = c.currentParents(j, parents)
 	for i, p := range parents {
 		if p.Sealed != nil && !c.getsSecretsOf(j, p.Sealed.Scope) {
 			parents[i] = proto.CloneOf(p)

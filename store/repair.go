@@ -89,7 +89,7 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 func (c *transaction) newRepair(old *execution, request string) *execution {
 	x := c.newExecution(c.job(old.Uid), orrery.CauseRepair)
 	x.Repairs, x.Author, x.RequestId, x.DueNs, x.Date = old.Id, c.author, request, old.DueNs, old.Date
-	x.Root, x.Parent, x.Parents, x.Given, x.Inherited = old.Root, old.Parent, old.Parents, old.Given, old.Inherited
+	x.Root, x.Parent, x.Parents, x.Given, x.Inherited = old.Root, old.Parent, c.currentParents(c.job(old.Uid), old.Parents), old.Given, old.Inherited
 	x.Members, x.ByMember, x.Carried = old.Members, old.ByMember, old.Carried
 	if c.raisedTo(versionRepairPrefers) {
 		x.Prefers, x.SeenBy = old.Prefers, old.SeenBy

@@ -102,6 +102,8 @@ func (c *transaction) permit(command *orrerypb.Command) (err error) {
 		return c.checkRoleOnJob(orrery.RoleWrite, body.DeleteJob.Name)
 	case *orrerypb.Command_Detach:
 		return c.checkRoleOnJob(orrery.RoleWrite, body.Detach.Job)
+	case *orrerypb.Command_RenameJob:
+		return c.checkRoleOnJob(orrery.RoleWrite, body.RenameJob.Job)
 	case *orrerypb.Command_SetEnabled:
 		return c.checkRoleOnJob(orrery.RoleWrite, body.SetEnabled.Name)
 	case *orrerypb.Command_ClearHistory:

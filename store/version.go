@@ -117,6 +117,7 @@ const (
 	versionTook          = 7 // executions record their run time
 	versionShares        = 7 // no scope uses up a shared table; logins have their own room
 	versionDetach        = 7 // the team of a job can end the dependencies of other scopes on it
+	versionRename        = 7 // jobs can be renamed
 	versionPipelines     = 7 // scopes give roles to pipelines, and to the tokens of other scopes
 	versionKeptNeeds     = 7 // a job keeps its dependencies on jobs that its author may not read
 	versionReach         = 7 // commands leave alone what belongs to scopes in which their author lacks the role
@@ -207,6 +208,8 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 		return versionBookings
 	case *orrerypb.Command_Detach:
 		return versionDetach
+	case *orrerypb.Command_RenameJob:
+		return versionRename
 	case *orrerypb.Command_WriteNamed:
 		if admitsPrograms(body.WriteNamed.GetNamed().GetTeam()) {
 			return versionPipelines

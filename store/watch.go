@@ -150,7 +150,7 @@ func (s *State) Watches() (all []Watched) {
 			givesBack := def.Job.Triggers[i].Kind == orrery.ExecutorRabbitMQ && s.meta.Version >= versionSources
 			written += ifElse(givesBack, "gives back", "")
 			all = append(all, Watched{def, &orrerypb.WatchedTrigger{
-				Job: j.Name, Uid: j.Uid, Trigger: def.Record.Job.Triggers[i], Params: def.Record.Job.Params,
+				Job: j.Name, FirstName: first(j.FormerNames).GetName(), Uid: j.Uid, Trigger: def.Record.Job.Triggers[i], Params: def.Record.Job.Params,
 				SinceNs: def.Record.TriggersSinceNs[i], Former: formerTriggers(def.Record, int(i)), GivesBack: givesBack,
 				EachMember: def.Job.Placement(s.Config()).Targets == orrery.TargetsAll,
 			}, recordHash(key, written)})

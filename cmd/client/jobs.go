@@ -43,6 +43,14 @@ func (c *Client) DeleteJob(ctx context.Context, name string) error {
 	return err
 }
 
+// RenameJob gives a job another name and returns it. It keeps its history, versions and bookings. The jobs that depend
+// on it and the pauses that list it get the new name too; the error is Forbidden if the token may not change them, and
+// Conflict if the name is taken.
+func (c *Client) RenameJob(ctx context.Context, name, to string) (renamed Job, err error) {
+	_, err = c.Do(ctx, Request{Method: http.MethodPost, Path: jobPath(name, "rename"), Query: url.Values{"to": {to}}}, &renamed)
+	return renamed, err
+}
+
 // Query selects the jobs that match all of its fields. The zero value selects all jobs.
 type Query struct {
 	Search   string // part of the name, display name, owner or command, ignoring case

@@ -22,7 +22,7 @@ import (
 
 func jobCommand() *cobra.Command {
 	return group("job", "Manage jobs",
-		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(), jobDetachCommand(), jobRunCommand(), jobRetryCommand(),
+		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(), jobRenameCommand(), jobDetachCommand(), jobRunCommand(), jobRetryCommand(),
 		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobAcknowledgeCommand(), jobBackfillCommand(), jobRerunEarlyCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
 		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(), jobExportCommand(), jobImportCommand(), jobDroppedCommand())
 }

@@ -212,6 +212,9 @@ const ScopeKey = "orrery/scope"
 // Scope returns the scope that the job belongs to, such as a team, or "".
 func (j Job) Scope() string { return j.Metadata[ScopeKey] }
 
+// DueTimesFollowName reports whether the job would be due at other times under another name.
+func DueTimesFollowName(j Job) bool { return strings.Contains(j.Schedule, "~") }
+
 // SameSchedule reports whether two versions of a job have the same due times. It compares what
 // the user wrote: equivalent schedules that are written differently count as different.
 func (j Job) SameSchedule(other Job) bool {

@@ -135,6 +135,34 @@ func (j Job) pathIn(parent, param string) (path string, named, ok bool) {
 	return path, job == parent, job == "" || job == parent
 }
 
+// RenameInPaths returns the From of each parameter that names a needed job, for when that job has another name. ambiguous
+// is a parameter that would then mean another result, or "".
+func RenameInPaths(j Job, from, to string) (paths map[string]string, ambiguous string) {
+	var before, after []string
+	renamed := func(job string) string {
+		if job == from {
+			return to
+		}
+		return job
+	}
+	for _, need := range j.Needs {
+		before, after = append(before, need.Job), append(after, renamed(need.Job))
+	}
+	paths = map[string]string{}
+	for _, name := range j.Params.Names() {
+		path := j.Params[name].From
+		job, rest := inJobs(path, before)
+		if job == from {
+			path = to + "." + rest
+			paths[name] = path
+		}
+		if now, _ := inJobs(path, after); now != renamed(job) {
+			return nil, name
+		}
+	}
+	return paths, ""
+}
+
 // SecretResults returns the paths in the results of a needed job that the job takes as secret parameters.
 func (j Job) SecretResults(parent string) (paths []string) {
 	for _, name := range j.Params.Names() {

@@ -120,7 +120,7 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 }
 
 func (j Job) checkTexts(ClusterConfig) error {
-	if err := check.Name("job name", j.Name); err != nil {
+	if err := CheckName(j.Name); err != nil {
 		return check.At(err, "name")
 	}
 	size := 0
@@ -323,3 +323,6 @@ func (j Job) ValidateEdit(stored Job, cfg ClusterConfig) error {
 func (h Webhook) equal(other Webhook) bool {
 	return h.URL == other.URL && h.Payload == other.Payload && maps.Equal(h.Headers, other.Headers)
 }
+
+// CheckName checks the name of a job. The error is Invalid.
+func CheckName(name string) error { return check.Name("job name", name) }

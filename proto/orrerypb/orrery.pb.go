@@ -2312,6 +2312,7 @@ type Command struct {
 	//	*Command_WriteToken
 	//	*Command_Ping
 	//	*Command_Detach
+	//	*Command_RenameJob
 	//	*Command_MarkOrphan
 	//	*Command_RerunEarly
 	//	*Command_Holds
@@ -2687,6 +2688,15 @@ func (x *Command) GetDetach() *Detach {
 	return nil
 }
 
+func (x *Command) GetRenameJob() *RenameJob {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RenameJob); ok {
+			return x.RenameJob
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetMarkOrphan() *MarkOrphan {
 	if x != nil {
 		if x, ok := x.Body.(*Command_MarkOrphan); ok {
@@ -2909,6 +2919,10 @@ type Command_Detach struct {
 	Detach *Detach `protobuf:"bytes,130,opt,name=detach,proto3,oneof"` // version 7
 }
 
+type Command_RenameJob struct {
+	RenameJob *RenameJob `protobuf:"bytes,160,opt,name=rename_job,json=renameJob,proto3,oneof"` // version 7
+}
+
 type Command_MarkOrphan struct {
 	MarkOrphan *MarkOrphan `protobuf:"bytes,80,opt,name=mark_orphan,json=markOrphan,proto3,oneof"` // version 7, as are the following
 }
@@ -3012,6 +3026,8 @@ func (*Command_WriteToken) isCommand_Body() {}
 func (*Command_Ping) isCommand_Body() {}
 
 func (*Command_Detach) isCommand_Body() {}
+
+func (*Command_RenameJob) isCommand_Body() {}
 
 func (*Command_MarkOrphan) isCommand_Body() {}
 
@@ -7559,6 +7575,7 @@ type JobState struct {
 	Cut              *HistoryCut            `protobuf:"bytes,150,opt,name=cut,proto3" json:"cut,omitempty"`                                                     // version 7, as are the following; absent: it was created earlier, and has lost nothing since
 	RunsAside        uint64                 `protobuf:"varint,151,opt,name=runs_aside,json=runsAside,proto3" json:"runs_aside,omitempty"`                       // of kept, the runs that are set aside
 	SkipsAside       uint64                 `protobuf:"varint,152,opt,name=skips_aside,json=skipsAside,proto3" json:"skips_aside,omitempty"`                    // likewise, of skips_kept
+	FormerNames      []*FormerName          `protobuf:"bytes,160,rep,name=former_names,json=formerNames,proto3" json:"former_names,omitempty"`                  // version 7: oldest first; the first one and the latest are kept
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -8062,6 +8079,74 @@ func (x *JobState) GetSkipsAside() uint64 {
 	return 0
 }
 
+func (x *JobState) GetFormerNames() []*FormerName {
+	if x != nil {
+		return x.FormerNames
+	}
+	return nil
+}
+
+// FormerName is a name that a job had until it was renamed.
+type FormerName struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	FromNs        int64                  `protobuf:"varint,2,opt,name=from_ns,json=fromNs,proto3" json:"from_ns,omitempty"`
+	UntilNs       int64                  `protobuf:"varint,3,opt,name=until_ns,json=untilNs,proto3" json:"until_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerName) Reset() {
+	*x = FormerName{}
+	mi := &file_orrery_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerName) ProtoMessage() {}
+
+func (x *FormerName) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
+func (*FormerName) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{85}
+}
+
+func (x *FormerName) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *FormerName) GetFromNs() int64 {
+	if x != nil {
+		return x.FromNs
+	}
+	return 0
+}
+
+func (x *FormerName) GetUntilNs() int64 {
+	if x != nil {
+		return x.UntilNs
+	}
+	return 0
+}
+
 // FiredSpan is the times from_ns, from_ns + step_ns, and so on up to to_ns.
 type FiredSpan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8074,7 +8159,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8086,7 +8171,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8099,7 +8184,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -8138,7 +8223,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8150,7 +8235,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8163,7 +8248,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -8226,7 +8311,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8238,7 +8323,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8251,7 +8336,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Forecast) GetJob() string {
@@ -8330,7 +8415,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8342,7 +8427,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8355,7 +8440,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -8412,7 +8497,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8424,7 +8509,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8437,7 +8522,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -8529,7 +8614,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8541,7 +8626,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8554,7 +8639,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -8638,7 +8723,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8650,7 +8735,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8663,7 +8748,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -8754,7 +8839,7 @@ type ExecutionRecord struct {
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8766,7 +8851,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8779,7 +8864,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -9258,7 +9343,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9270,7 +9355,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9283,7 +9368,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -9340,7 +9425,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9352,7 +9437,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9365,7 +9450,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Parent) GetJob() string {
@@ -9458,7 +9543,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9470,7 +9555,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9483,7 +9568,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -9587,7 +9672,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9599,7 +9684,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9612,7 +9697,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -9694,7 +9779,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9706,7 +9791,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9719,7 +9804,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -9788,7 +9873,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9800,7 +9885,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9813,7 +9898,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -9879,7 +9964,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9891,7 +9976,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9904,7 +9989,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -9976,7 +10061,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9988,7 +10073,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10001,7 +10086,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -10128,7 +10213,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10140,7 +10225,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10153,7 +10238,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -10192,7 +10277,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10204,7 +10289,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10217,7 +10302,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -10283,7 +10368,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10295,7 +10380,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10308,7 +10393,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -10420,7 +10505,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10432,7 +10517,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10445,7 +10530,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Booking) GetKey() string {
@@ -10572,7 +10657,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10584,7 +10669,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10597,7 +10682,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Body) GetContent() []byte {
@@ -10637,7 +10722,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10649,7 +10734,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10662,7 +10747,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -10727,7 +10812,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10739,7 +10824,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10752,7 +10837,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -10804,7 +10889,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10816,7 +10901,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10829,7 +10914,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -10923,7 +11008,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10935,7 +11020,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10948,7 +11033,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -10984,7 +11069,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10996,7 +11081,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11009,7 +11094,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -11036,7 +11121,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11048,7 +11133,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11061,7 +11146,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -11118,7 +11203,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11130,7 +11215,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11143,7 +11228,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -11372,7 +11457,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11384,7 +11469,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11397,7 +11482,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -11486,7 +11571,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11498,7 +11583,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11511,7 +11596,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -11708,7 +11793,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11720,7 +11805,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11733,7 +11818,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -11772,7 +11857,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11784,7 +11869,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11797,7 +11882,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -11889,7 +11974,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11901,7 +11986,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11914,7 +11999,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -11944,7 +12029,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11956,7 +12041,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11969,7 +12054,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *AskHash) GetMember() string {
@@ -12014,7 +12099,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12026,7 +12111,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12039,7 +12124,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -12090,13 +12175,14 @@ type WatchedTrigger struct {
 	Former        []*FormerTrigger       `protobuf:"bytes,8,rep,name=former,proto3" json:"former,omitempty"`                                                                             // what these select counts from their time, the rest from since_ns
 	GivesBack     bool                   `protobuf:"varint,9,opt,name=gives_back,json=givesBack,proto3" json:"gives_back,omitempty"`                                                     // a message that cannot start returns to its broker, and the leader knows only_asks
 	Confinement   *Confinement           `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"`                                                                  // of its job
+	FirstName     string                 `protobuf:"bytes,160,opt,name=first_name,json=firstName,proto3" json:"first_name,omitempty"`                                                    // version 7: of a job that was renamed; brokers know its position by that name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12108,7 +12194,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12121,7 +12207,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -12194,6 +12280,13 @@ func (x *WatchedTrigger) GetConfinement() *Confinement {
 	return nil
 }
 
+func (x *WatchedTrigger) GetFirstName() string {
+	if x != nil {
+		return x.FirstName
+	}
+	return ""
+}
+
 // FormerTrigger is a pattern or a subject that an edit has replaced. What it had not booked yet still runs, if its
 // successor selects that too.
 type FormerTrigger struct {
@@ -12207,7 +12300,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12219,7 +12312,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12232,7 +12325,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -12267,7 +12360,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12279,7 +12372,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12292,7 +12385,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -12321,7 +12414,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12333,7 +12426,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12346,7 +12439,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -12374,7 +12467,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12386,7 +12479,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12399,7 +12492,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -12429,7 +12522,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12441,7 +12534,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12454,7 +12547,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -12492,7 +12585,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12504,7 +12597,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12517,7 +12610,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -12585,7 +12678,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12597,7 +12690,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12610,7 +12703,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -12800,7 +12893,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12812,7 +12905,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12825,7 +12918,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Confinement) GetScope() string {
@@ -12862,7 +12955,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12874,7 +12967,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12887,7 +12980,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -12933,7 +13026,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12945,7 +13038,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12958,7 +13051,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -13009,7 +13102,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13021,7 +13114,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13034,7 +13127,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -13078,7 +13171,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13090,7 +13183,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13103,7 +13196,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -13140,7 +13233,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13152,7 +13245,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13165,7 +13258,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -13206,7 +13299,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13218,7 +13311,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13231,7 +13324,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -13258,7 +13351,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13270,7 +13363,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13283,7 +13376,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -13339,7 +13432,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13351,7 +13444,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13364,7 +13457,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -13441,6 +13534,7 @@ type Request struct {
 	//	*Request_Identify
 	//	*Request_Trial
 	//	*Request_Detach
+	//	*Request_RenameJob
 	//	*Request_Ping
 	//	*Request_RerunEarly
 	//	*Request_Release
@@ -13456,7 +13550,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13468,7 +13562,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13481,7 +13575,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Request) GetRequestId() string {
@@ -13913,6 +14007,15 @@ func (x *Request) GetDetach() *Detach {
 	return nil
 }
 
+func (x *Request) GetRenameJob() *RenameJobRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_RenameJob); ok {
+			return x.RenameJob
+		}
+	}
+	return nil
+}
+
 func (x *Request) GetPing() *PingRequest {
 	if x != nil {
 		if x, ok := x.Body.(*Request_Ping); ok {
@@ -14163,6 +14266,10 @@ type Request_Detach struct {
 	Detach *Detach `protobuf:"bytes,131,opt,name=detach,proto3,oneof"`
 }
 
+type Request_RenameJob struct {
+	RenameJob *RenameJobRequest `protobuf:"bytes,160,opt,name=rename_job,json=renameJob,proto3,oneof"`
+}
+
 type Request_Ping struct {
 	Ping *PingRequest `protobuf:"bytes,60,opt,name=ping,proto3,oneof"`
 }
@@ -14281,6 +14388,8 @@ func (*Request_Trial) isRequest_Body() {}
 
 func (*Request_Detach) isRequest_Body() {}
 
+func (*Request_RenameJob) isRequest_Body() {}
+
 func (*Request_Ping) isRequest_Body() {}
 
 func (*Request_RerunEarly) isRequest_Body() {}
@@ -14308,7 +14417,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14320,7 +14429,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14333,7 +14442,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -14362,7 +14471,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14374,7 +14483,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14387,7 +14496,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -14419,7 +14528,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14431,7 +14540,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14444,7 +14553,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -14502,7 +14611,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14514,7 +14623,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14527,7 +14636,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Objection) GetKind() string {
@@ -14569,7 +14678,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14581,7 +14690,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14594,7 +14703,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Detach) GetJob() string {
@@ -14611,6 +14720,159 @@ func (x *Detach) GetScope() string {
 	return ""
 }
 
+// RenameJob gives a job another name, also in the jobs that depend on it and in the pauses that list it.
+type RenameJob struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	To            string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	CheckVersion  uint64                 `protobuf:"varint,3,opt,name=check_version,json=checkVersion,proto3" json:"check_version,omitempty"`
+	Base          *JobBase               `protobuf:"bytes,4,opt,name=base,proto3" json:"base,omitempty"`
+	MovesDue      bool                   `protobuf:"varint,5,opt,name=moves_due,json=movesDue,proto3" json:"moves_due,omitempty"` // its schedule derives values from the name; otherwise the following two are not set
+	Settle        *Decision              `protobuf:"bytes,6,opt,name=settle,proto3" json:"settle,omitempty"`
+	NextNs        int64                  `protobuf:"varint,7,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenameJob) Reset() {
+	*x = RenameJob{}
+	mi := &file_orrery_proto_msgTypes[144]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenameJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenameJob) ProtoMessage() {}
+
+func (x *RenameJob) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[144]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
+func (*RenameJob) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{144}
+}
+
+func (x *RenameJob) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *RenameJob) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *RenameJob) GetCheckVersion() uint64 {
+	if x != nil {
+		return x.CheckVersion
+	}
+	return 0
+}
+
+func (x *RenameJob) GetBase() *JobBase {
+	if x != nil {
+		return x.Base
+	}
+	return nil
+}
+
+func (x *RenameJob) GetMovesDue() bool {
+	if x != nil {
+		return x.MovesDue
+	}
+	return false
+}
+
+func (x *RenameJob) GetSettle() *Decision {
+	if x != nil {
+		return x.Settle
+	}
+	return nil
+}
+
+func (x *RenameJob) GetNextNs() int64 {
+	if x != nil {
+		return x.NextNs
+	}
+	return 0
+}
+
+type RenameJobRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	To            string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	CheckVersion  uint64                 `protobuf:"varint,3,opt,name=check_version,json=checkVersion,proto3" json:"check_version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenameJobRequest) Reset() {
+	*x = RenameJobRequest{}
+	mi := &file_orrery_proto_msgTypes[145]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenameJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenameJobRequest) ProtoMessage() {}
+
+func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[145]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
+func (*RenameJobRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{145}
+}
+
+func (x *RenameJobRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RenameJobRequest) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *RenameJobRequest) GetCheckVersion() uint64 {
+	if x != nil {
+		return x.CheckVersion
+	}
+	return 0
+}
+
 // Pipeline is a CI system's ID tokens that a scope trusts.
 type Pipeline struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14625,7 +14887,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14637,7 +14899,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14650,7 +14912,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Pipeline) GetName() string {
@@ -14700,7 +14962,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14712,7 +14974,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14725,7 +14987,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -14761,7 +15023,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14773,7 +15035,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14786,7 +15048,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -14815,7 +15077,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14827,7 +15089,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14840,7 +15102,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -14881,7 +15143,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14893,7 +15155,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14906,7 +15168,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *JobRequest) GetName() string {
@@ -14937,7 +15199,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14949,7 +15211,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14962,7 +15224,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -15004,7 +15266,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15016,7 +15278,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15029,7 +15291,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *RunRequest) GetName() string {
@@ -15062,7 +15324,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15074,7 +15336,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15087,7 +15349,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -15108,7 +15370,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15120,7 +15382,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15133,7 +15395,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -15174,7 +15436,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15186,7 +15448,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15199,7 +15461,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -15270,7 +15532,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15282,7 +15544,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15295,7 +15557,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -15332,7 +15594,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15344,7 +15606,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15357,7 +15619,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -15390,7 +15652,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15402,7 +15664,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15415,7 +15677,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -15436,7 +15698,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15448,7 +15710,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15461,7 +15723,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -15489,7 +15751,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15501,7 +15763,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15514,7 +15776,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -15549,7 +15811,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15561,7 +15823,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15574,7 +15836,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -15609,7 +15871,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15621,7 +15883,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15634,7 +15896,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -15679,7 +15941,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15691,7 +15953,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15704,7 +15966,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -15853,7 +16115,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15865,7 +16127,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15878,7 +16140,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -15913,7 +16175,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15925,7 +16187,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15938,7 +16200,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -15967,7 +16229,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15979,7 +16241,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15992,7 +16254,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -16028,7 +16290,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16040,7 +16302,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16053,7 +16315,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -16107,7 +16369,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16119,7 +16381,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16132,7 +16394,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -16300,7 +16562,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16312,7 +16574,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16325,7 +16587,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -16363,7 +16625,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16375,7 +16637,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16388,7 +16650,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -16449,7 +16711,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16461,7 +16723,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16474,7 +16736,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *BookRequest) GetName() string {
@@ -16582,7 +16844,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16594,7 +16856,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16607,7 +16869,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *PingRequest) GetName() string {
@@ -16727,7 +16989,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16739,7 +17001,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16752,7 +17014,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -16837,7 +17099,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16849,7 +17111,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16862,7 +17124,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -16903,7 +17165,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16915,7 +17177,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16928,7 +17190,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -16997,7 +17259,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17009,7 +17271,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17022,7 +17284,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -17083,7 +17345,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17095,7 +17357,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17108,7 +17370,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -17377,7 +17639,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17389,7 +17651,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17402,7 +17664,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -17452,7 +17714,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17464,7 +17726,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17477,7 +17739,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -17517,7 +17779,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17529,7 +17791,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17542,7 +17804,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *Run) GetId() uint64 {
@@ -17618,7 +17880,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17630,7 +17892,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17643,7 +17905,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -17769,7 +18031,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17781,7 +18043,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17794,7 +18056,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -17829,7 +18091,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17841,7 +18103,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17854,7 +18116,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *SecretView) GetName() string {
@@ -17938,7 +18200,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17950,7 +18212,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17963,7 +18225,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -18044,7 +18306,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18056,7 +18318,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18069,7 +18331,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *Fill) GetOf() string {
@@ -18126,7 +18388,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18138,7 +18400,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18151,7 +18413,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -18194,7 +18456,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18206,7 +18468,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18219,7 +18481,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -18271,7 +18533,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18283,7 +18545,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18296,7 +18558,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -18445,7 +18707,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18457,7 +18719,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18470,7 +18732,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -18513,7 +18775,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18525,7 +18787,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18538,7 +18800,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -18631,7 +18893,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18643,7 +18905,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18656,7 +18918,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -18701,7 +18963,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18713,7 +18975,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18726,7 +18988,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -18760,7 +19022,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18772,7 +19034,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18785,7 +19047,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -18804,7 +19066,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18816,7 +19078,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18829,7 +19091,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -18841,7 +19103,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18853,7 +19115,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18866,7 +19128,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -18878,7 +19140,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18890,7 +19152,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18903,7 +19165,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -18918,7 +19180,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18930,7 +19192,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18943,7 +19205,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *Archived) GetName() string {
@@ -18985,7 +19247,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18997,7 +19259,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19010,7 +19272,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -19090,7 +19352,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19102,7 +19364,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19115,7 +19377,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -19166,7 +19428,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19178,7 +19440,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19191,7 +19453,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -19234,7 +19496,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19246,7 +19508,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19259,7 +19521,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -19551,7 +19813,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xd5\x12\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x8d\x13\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -19598,7 +19860,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\vwrite_token\x182 \x01(\v2\x15.orrery.v1.WriteTokenH\x00R\n" +
 	"writeToken\x12%\n" +
 	"\x04ping\x18< \x01(\v2\x0f.orrery.v1.PingH\x00R\x04ping\x12,\n" +
-	"\x06detach\x18\x82\x01 \x01(\v2\x11.orrery.v1.DetachH\x00R\x06detach\x128\n" +
+	"\x06detach\x18\x82\x01 \x01(\v2\x11.orrery.v1.DetachH\x00R\x06detach\x126\n" +
+	"\n" +
+	"rename_job\x18\xa0\x01 \x01(\v2\x14.orrery.v1.RenameJobH\x00R\trenameJob\x128\n" +
 	"\vmark_orphan\x18P \x01(\v2\x15.orrery.v1.MarkOrphanH\x00R\n" +
 	"markOrphan\x128\n" +
 	"\vrerun_early\x18Q \x01(\v2\x15.orrery.v1.RerunEarlyH\x00R\n" +
@@ -19981,7 +20245,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fformer_triggers\x18\v \x03(\v2\x18.orrery.v1.FormerTriggerR\x0eformerTriggers\x12!\n" +
 	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\x12\x1f\n" +
 	"\vlegacy_kept\x18` \x01(\bR\n" +
-	"legacyKept\"\x80\x11\n" +
+	"legacyKept\"\xbb\x11\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -20059,7 +20323,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"runs_aside\x18\x97\x01 \x01(\x04R\trunsAside\x12 \n" +
 	"\vskips_aside\x18\x98\x01 \x01(\x04R\n" +
-	"skipsAside\"R\n" +
+	"skipsAside\x129\n" +
+	"\fformer_names\x18\xa0\x01 \x03(\v2\x15.orrery.v1.FormerNameR\vformerNames\"T\n" +
+	"\n" +
+	"FormerName\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
+	"\afrom_ns\x18\x02 \x01(\x03R\x06fromNs\x12\x19\n" +
+	"\buntil_ns\x18\x03 \x01(\x03R\auntilNs\"R\n" +
 	"\tFiredSpan\x12\x17\n" +
 	"\afrom_ns\x18\x01 \x01(\x03R\x06fromNs\x12\x13\n" +
 	"\x05to_ns\x18\x02 \x01(\x03R\x04toNs\x12\x17\n" +
@@ -20490,7 +20760,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05round\x18\x02 \x01(\x04R\x05round\x12\x14\n" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x04 \x01(\x04R\x04hash\x12\x16\n" +
-	"\x06chosen\x18\x05 \x01(\x04R\x06chosen\"\xb6\x04\n" +
+	"\x06chosen\x18\x05 \x01(\x04R\x06chosen\"\xd6\x04\n" +
 	"\x0eWatchedTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12/\n" +
@@ -20503,7 +20773,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06former\x18\b \x03(\v2\x18.orrery.v1.FormerTriggerR\x06former\x12\x1d\n" +
 	"\n" +
 	"gives_back\x18\t \x01(\bR\tgivesBack\x128\n" +
-	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x1aK\n" +
+	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x12\x1e\n" +
+	"\n" +
+	"first_name\x18\xa0\x01 \x01(\tR\tfirstName\x1aK\n" +
 	"\vParamsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
 	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a:\n" +
@@ -20616,7 +20888,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xc2\x18\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x81\x19\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -20676,7 +20948,9 @@ const file_orrery_proto_rawDesc = "" +
 	"listTokens\x128\n" +
 	"\bidentify\x185 \x01(\v2\x1a.orrery.v1.IdentifyRequestH\x00R\bidentify\x120\n" +
 	"\x05trial\x18\x82\x01 \x01(\v2\x17.orrery.v1.TrialRequestH\x00R\x05trial\x12,\n" +
-	"\x06detach\x18\x83\x01 \x01(\v2\x11.orrery.v1.DetachH\x00R\x06detach\x12,\n" +
+	"\x06detach\x18\x83\x01 \x01(\v2\x11.orrery.v1.DetachH\x00R\x06detach\x12=\n" +
+	"\n" +
+	"rename_job\x18\xa0\x01 \x01(\v2\x1b.orrery.v1.RenameJobRequestH\x00R\trenameJob\x12,\n" +
 	"\x04ping\x18< \x01(\v2\x16.orrery.v1.PingRequestH\x00R\x04ping\x128\n" +
 	"\vrerun_early\x18P \x01(\v2\x15.orrery.v1.JobRequestH\x00R\n" +
 	"rerunEarly\x12.\n" +
@@ -20719,7 +20993,19 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04text\x18\x04 \x01(\tR\x04text\"0\n" +
 	"\x06Detach\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xda\x01\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xdd\x01\n" +
+	"\tRenameJob\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\x12#\n" +
+	"\rcheck_version\x18\x03 \x01(\x04R\fcheckVersion\x12&\n" +
+	"\x04base\x18\x04 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12\x1b\n" +
+	"\tmoves_due\x18\x05 \x01(\bR\bmovesDue\x12+\n" +
+	"\x06settle\x18\x06 \x01(\v2\x13.orrery.v1.DecisionR\x06settle\x12\x17\n" +
+	"\anext_ns\x18\a \x01(\x03R\x06nextNs\"[\n" +
+	"\x10RenameJobRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\x12#\n" +
+	"\rcheck_version\x18\x03 \x01(\x04R\fcheckVersion\"\xda\x01\n" +
 	"\bPipeline\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06issuer\x18\x02 \x01(\tR\x06issuer\x12\x1a\n" +
@@ -21183,7 +21469,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 235)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 238)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*Param)(nil),                  // 1: orrery.v1.Param
@@ -21270,190 +21556,193 @@ var file_orrery_proto_goTypes = []any{
 	(*StateMeta)(nil),              // 82: orrery.v1.StateMeta
 	(*JobRecord)(nil),              // 83: orrery.v1.JobRecord
 	(*JobState)(nil),               // 84: orrery.v1.JobState
-	(*FiredSpan)(nil),              // 85: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 86: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 87: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 88: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 89: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 90: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 91: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 92: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                  // 93: orrery.v1.Watch
-	(*Parent)(nil),                 // 94: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 95: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 96: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 97: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 98: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),          // 99: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 100: orrery.v1.Notification
-	(*DayCount)(nil),               // 101: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 102: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 103: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 104: orrery.v1.Booking
-	(*Body)(nil),                   // 105: orrery.v1.Body
-	(*NamedRecord)(nil),            // 106: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 107: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 108: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 109: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 110: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 111: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 112: orrery.v1.Event
-	(*Envelope)(nil),               // 113: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 114: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 115: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 116: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 117: orrery.v1.Watches
-	(*AskHash)(nil),                // 118: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 119: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 120: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 121: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 122: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 123: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 124: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),          // 125: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 126: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 127: orrery.v1.RunAttempt
-	(*Confinement)(nil),            // 128: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 129: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 130: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 131: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 132: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 133: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 134: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 135: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 136: orrery.v1.ClientReply
-	(*Request)(nil),                // 137: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 138: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 139: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 140: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 141: orrery.v1.Objection
-	(*Detach)(nil),                 // 142: orrery.v1.Detach
-	(*Pipeline)(nil),               // 143: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 144: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 145: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 146: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 147: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 148: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 149: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 150: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 151: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 152: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 153: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 154: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 155: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 156: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 157: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 158: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 159: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 160: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),        // 161: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 162: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 163: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 164: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 165: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 166: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 167: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 168: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 169: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 170: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 171: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 172: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 173: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 174: orrery.v1.Response
-	(*JobRuns)(nil),                // 175: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 176: orrery.v1.Streak
-	(*Run)(nil),                    // 177: orrery.v1.Run
-	(*Count)(nil),                  // 178: orrery.v1.Count
-	(*ReadyJob)(nil),               // 179: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 180: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 181: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 182: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 183: orrery.v1.ResourceUser
-	(*ArchiveLocation)(nil),        // 184: orrery.v1.ArchiveLocation
-	(*ArchiveState)(nil),           // 185: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 186: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 187: orrery.v1.ArchiveRow
-	(*ArchiveGap)(nil),             // 188: orrery.v1.ArchiveGap
-	(*ArchiveFile)(nil),            // 189: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 190: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 191: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 192: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 193: orrery.v1.Seal
-	(*Archived)(nil),               // 194: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 195: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 196: orrery.v1.NamedView
-	(*JobView)(nil),                // 197: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 198: orrery.v1.NotedAttempt
-	nil,                            // 199: orrery.v1.Job.TagsEntry
-	nil,                            // 200: orrery.v1.Job.MetadataEntry
-	nil,                            // 201: orrery.v1.Job.LabelsEntry
-	nil,                            // 202: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 203: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 204: orrery.v1.Job.ParamsEntry
-	nil,                            // 205: orrery.v1.Job.UsesEntry
-	nil,                            // 206: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 207: orrery.v1.Values.PlainEntry
-	nil,                            // 208: orrery.v1.Values.SealedEntry
-	nil,                            // 209: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 210: orrery.v1.Processor.ConfigEntry
-	nil,                            // 211: orrery.v1.Scope.MembersEntry
-	nil,                            // 212: orrery.v1.Scope.QuotasEntry
-	nil,                            // 213: orrery.v1.Pause.MembersEntry
-	nil,                            // 214: orrery.v1.Result.ResultsEntry
-	nil,                            // 215: orrery.v1.Handed.SealedEntry
-	nil,                            // 216: orrery.v1.Repair.ResultsEntry
-	nil,                            // 217: orrery.v1.Repair.SealedEntry
-	nil,                            // 218: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 219: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 220: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 221: orrery.v1.Parent.ResultsEntry
-	nil,                            // 222: orrery.v1.Notification.SecretsEntry
-	nil,                            // 223: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 224: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 225: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 226: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 227: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 228: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 229: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 230: orrery.v1.Confinement.MembersEntry
-	nil,                            // 231: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 232: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 233: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 234: orrery.v1.ListJobsRequest.LabelsEntry
+	(*FormerName)(nil),             // 85: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 86: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 87: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 88: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 89: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 90: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 91: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 92: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 93: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                  // 94: orrery.v1.Watch
+	(*Parent)(nil),                 // 95: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 96: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 97: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 98: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 99: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),          // 100: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 101: orrery.v1.Notification
+	(*DayCount)(nil),               // 102: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 103: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 104: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 105: orrery.v1.Booking
+	(*Body)(nil),                   // 106: orrery.v1.Body
+	(*NamedRecord)(nil),            // 107: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 108: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 109: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 110: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 111: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 112: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 113: orrery.v1.Event
+	(*Envelope)(nil),               // 114: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 115: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 116: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 117: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 118: orrery.v1.Watches
+	(*AskHash)(nil),                // 119: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 120: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 121: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 122: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 123: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 124: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 125: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),          // 126: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 127: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 128: orrery.v1.RunAttempt
+	(*Confinement)(nil),            // 129: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 130: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 131: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 132: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 133: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 134: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 135: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 136: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 137: orrery.v1.ClientReply
+	(*Request)(nil),                // 138: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 139: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 140: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 141: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 142: orrery.v1.Objection
+	(*Detach)(nil),                 // 143: orrery.v1.Detach
+	(*RenameJob)(nil),              // 144: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 145: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 146: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 147: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 148: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 149: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 150: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 151: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 152: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 153: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 154: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 155: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 156: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 157: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 158: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 159: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 160: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 161: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 162: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 163: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),        // 164: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 165: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 166: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 167: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 168: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 169: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 170: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 171: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 172: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 173: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 174: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 175: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 176: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 177: orrery.v1.Response
+	(*JobRuns)(nil),                // 178: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 179: orrery.v1.Streak
+	(*Run)(nil),                    // 180: orrery.v1.Run
+	(*Count)(nil),                  // 181: orrery.v1.Count
+	(*ReadyJob)(nil),               // 182: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 183: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 184: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 185: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 186: orrery.v1.ResourceUser
+	(*ArchiveLocation)(nil),        // 187: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 188: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 189: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 190: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 191: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 192: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 193: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 194: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 195: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 196: orrery.v1.Seal
+	(*Archived)(nil),               // 197: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 198: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 199: orrery.v1.NamedView
+	(*JobView)(nil),                // 200: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 201: orrery.v1.NotedAttempt
+	nil,                            // 202: orrery.v1.Job.TagsEntry
+	nil,                            // 203: orrery.v1.Job.MetadataEntry
+	nil,                            // 204: orrery.v1.Job.LabelsEntry
+	nil,                            // 205: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 206: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 207: orrery.v1.Job.ParamsEntry
+	nil,                            // 208: orrery.v1.Job.UsesEntry
+	nil,                            // 209: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 210: orrery.v1.Values.PlainEntry
+	nil,                            // 211: orrery.v1.Values.SealedEntry
+	nil,                            // 212: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 213: orrery.v1.Processor.ConfigEntry
+	nil,                            // 214: orrery.v1.Scope.MembersEntry
+	nil,                            // 215: orrery.v1.Scope.QuotasEntry
+	nil,                            // 216: orrery.v1.Pause.MembersEntry
+	nil,                            // 217: orrery.v1.Result.ResultsEntry
+	nil,                            // 218: orrery.v1.Handed.SealedEntry
+	nil,                            // 219: orrery.v1.Repair.ResultsEntry
+	nil,                            // 220: orrery.v1.Repair.SealedEntry
+	nil,                            // 221: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 222: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 223: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 224: orrery.v1.Parent.ResultsEntry
+	nil,                            // 225: orrery.v1.Notification.SecretsEntry
+	nil,                            // 226: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 227: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 228: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 229: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 230: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 231: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 232: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 233: orrery.v1.Confinement.MembersEntry
+	nil,                            // 234: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 235: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 236: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 237: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	199, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	200, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	201, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	202, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	203, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	204, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	202, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	203, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	205, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	206, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	204, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	207, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	205, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	206, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	207, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	208, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	208, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	209, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	210, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	211, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	209, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	210, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	212, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	213, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	211, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	214, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	143, // 24: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	212, // 25: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	146, // 24: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	215, // 25: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	5,   // 26: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	213, // 27: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	216, // 27: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	17,  // 28: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	214, // 29: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	217, // 29: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	20,  // 30: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	215, // 31: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	218, // 31: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	23,  // 32: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	24,  // 33: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	25,  // 34: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -21488,279 +21777,284 @@ var file_orrery_proto_depIdxs = []int32{
 	42,  // 63: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
 	75,  // 64: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	45,  // 65: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	142, // 66: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	55,  // 67: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
-	56,  // 68: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	61,  // 69: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	63,  // 70: orrery.v1.Command.release:type_name -> orrery.v1.Release
-	57,  // 71: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	190, // 72: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	191, // 73: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	192, // 74: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	193, // 75: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	194, // 76: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	0,   // 77: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	26,  // 78: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	16,  // 79: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	30,  // 80: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	11,  // 81: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	27,  // 82: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	31,  // 83: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	26,  // 84: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	16,  // 85: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	26,  // 86: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	16,  // 87: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	34,  // 88: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	16,  // 89: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	35,  // 90: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	38,  // 91: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	47,  // 92: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	39,  // 93: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	37,  // 94: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	35,  // 95: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	26,  // 96: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	3,   // 97: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	3,   // 98: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	39,  // 99: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	152, // 100: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	216, // 101: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	3,   // 102: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	217, // 103: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	87,  // 104: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	86,  // 105: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	168, // 106: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	26,  // 107: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	169, // 108: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	26,  // 109: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	16,  // 110: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	49,  // 111: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	50,  // 112: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	35,  // 113: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	52,  // 114: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	21,  // 115: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 116: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	54,  // 117: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	21,  // 118: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 119: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	26,  // 120: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	40,  // 121: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	176, // 122: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	87,  // 123: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	58,  // 124: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	62,  // 125: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	66,  // 126: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	15,  // 127: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	71,  // 128: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 129: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	26,  // 130: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	103, // 131: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	78,  // 132: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	15,  // 133: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	185, // 134: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	164, // 135: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	164, // 136: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	0,   // 137: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	25,  // 138: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	121, // 139: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	91,  // 140: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	91,  // 141: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	86,  // 142: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	87,  // 143: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	85,  // 144: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	85,  // 145: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	58,  // 146: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	164, // 147: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	88,  // 148: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	152, // 149: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	90,  // 150: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	41,  // 151: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	25,  // 152: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	94,  // 153: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	95,  // 154: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	93,  // 155: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 156: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 157: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	25,  // 158: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	218, // 159: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	219, // 160: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	19,  // 161: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	220, // 162: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	4,   // 163: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	221, // 164: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	3,   // 165: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	96,  // 166: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	20,  // 167: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	18,  // 168: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	47,  // 169: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	94,  // 170: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 171: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	94,  // 172: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 173: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	81,  // 174: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 175: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	92,  // 176: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	222, // 177: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	87,  // 178: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	25,  // 179: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	25,  // 180: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	3,   // 181: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	25,  // 182: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	105, // 183: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	11,  // 184: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	25,  // 185: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	106, // 186: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	15,  // 187: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	25,  // 188: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	21,  // 189: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	115, // 190: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	223, // 191: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	224, // 192: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	21,  // 193: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	120, // 194: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 195: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	225, // 196: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	226, // 197: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	121, // 198: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	128, // 199: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	2,   // 200: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	21,  // 201: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	227, // 202: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	228, // 203: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	94,  // 204: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	229, // 205: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 206: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	128, // 207: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	19,  // 208: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	230, // 209: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	21,  // 210: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 211: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 212: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 213: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 214: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 215: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	137, // 216: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	174, // 217: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	25,  // 218: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	146, // 219: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	147, // 220: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	148, // 221: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	149, // 222: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	155, // 223: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	156, // 224: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	68,  // 225: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	157, // 226: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	160, // 227: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	165, // 228: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	173, // 229: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	151, // 230: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	158, // 231: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	150, // 232: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	159, // 233: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	73,  // 234: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	74,  // 235: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	166, // 236: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	76,  // 237: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	172, // 238: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	160, // 239: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	161, // 240: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	162, // 241: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	163, // 242: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	144, // 243: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	145, // 244: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	28,  // 245: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	167, // 246: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	149, // 247: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	152, // 248: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	41,  // 249: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	153, // 250: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	154, // 251: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	168, // 252: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	46,  // 253: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	170, // 254: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	171, // 255: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	42,  // 256: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	75,  // 257: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	138, // 258: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	139, // 259: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	140, // 260: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	142, // 261: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	169, // 262: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	147, // 263: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	63,  // 264: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	59,  // 265: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	57,  // 266: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	190, // 267: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	191, // 268: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	195, // 269: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	231, // 270: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	11,  // 271: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	29,  // 272: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	232, // 273: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	146, // 274: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	147, // 275: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 276: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	30,  // 277: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 278: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 279: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	233, // 280: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	234, // 281: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 282: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	105, // 283: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	81,  // 284: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	197, // 285: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	92,  // 286: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 287: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	101, // 288: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	180, // 289: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	108, // 290: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	175, // 291: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	178, // 292: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	196, // 293: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	89,  // 294: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	87,  // 295: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	104, // 296: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	181, // 297: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 298: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	103, // 299: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 300: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	141, // 301: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	71,  // 302: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	60,  // 303: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	182, // 304: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	182, // 305: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	185, // 306: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	187, // 307: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	177, // 308: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	176, // 309: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	179, // 310: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	25,  // 311: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	183, // 312: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	183, // 313: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	184, // 314: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	189, // 315: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	188, // 316: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	186, // 317: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	92,  // 318: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	108, // 319: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	188, // 320: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	184, // 321: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	106, // 322: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	106, // 323: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	83,  // 324: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	84,  // 325: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	83,  // 326: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	127, // 327: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 328: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 329: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 330: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 331: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 332: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 333: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	334, // [334:334] is the sub-list for method output_type
-	334, // [334:334] is the sub-list for method input_type
-	334, // [334:334] is the sub-list for extension type_name
-	334, // [334:334] is the sub-list for extension extendee
-	0,   // [0:334] is the sub-list for field type_name
+	143, // 66: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	144, // 67: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	55,  // 68: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
+	56,  // 69: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
+	61,  // 70: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	63,  // 71: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	57,  // 72: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
+	193, // 73: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	194, // 74: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	195, // 75: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	196, // 76: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	197, // 77: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	0,   // 78: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	26,  // 79: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	16,  // 80: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	30,  // 81: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	11,  // 82: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	27,  // 83: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	31,  // 84: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	26,  // 85: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	16,  // 86: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	26,  // 87: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	16,  // 88: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	34,  // 89: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	16,  // 90: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	35,  // 91: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	38,  // 92: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	47,  // 93: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	39,  // 94: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	37,  // 95: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	35,  // 96: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	26,  // 97: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	3,   // 98: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	3,   // 99: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	39,  // 100: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	155, // 101: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	219, // 102: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	3,   // 103: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	220, // 104: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	88,  // 105: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	87,  // 106: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	171, // 107: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	26,  // 108: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	172, // 109: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	26,  // 110: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	16,  // 111: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	49,  // 112: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	50,  // 113: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	35,  // 114: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	52,  // 115: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	21,  // 116: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 117: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	54,  // 118: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	21,  // 119: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 120: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	26,  // 121: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	40,  // 122: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	179, // 123: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	88,  // 124: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	58,  // 125: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	62,  // 126: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	66,  // 127: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	15,  // 128: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	71,  // 129: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 130: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	26,  // 131: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	104, // 132: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	78,  // 133: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	15,  // 134: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	188, // 135: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	167, // 136: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	167, // 137: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	0,   // 138: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	25,  // 139: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	122, // 140: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	92,  // 141: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	92,  // 142: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	87,  // 143: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	88,  // 144: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	86,  // 145: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	86,  // 146: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	58,  // 147: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	167, // 148: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	85,  // 149: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	89,  // 150: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	155, // 151: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	91,  // 152: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	41,  // 153: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	25,  // 154: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	95,  // 155: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	96,  // 156: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	94,  // 157: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 158: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 159: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	25,  // 160: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	221, // 161: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	222, // 162: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	19,  // 163: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	223, // 164: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	4,   // 165: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	224, // 166: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	3,   // 167: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	97,  // 168: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	20,  // 169: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	18,  // 170: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	47,  // 171: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	95,  // 172: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 173: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	95,  // 174: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 175: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	81,  // 176: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 177: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	93,  // 178: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	225, // 179: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	88,  // 180: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	25,  // 181: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	25,  // 182: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	3,   // 183: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	25,  // 184: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	106, // 185: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	11,  // 186: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	25,  // 187: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	107, // 188: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	15,  // 189: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	25,  // 190: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	21,  // 191: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	116, // 192: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	226, // 193: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	227, // 194: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	21,  // 195: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	121, // 196: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 197: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	228, // 198: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	229, // 199: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	122, // 200: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	129, // 201: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	2,   // 202: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	21,  // 203: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	230, // 204: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	231, // 205: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	95,  // 206: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	232, // 207: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 208: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	129, // 209: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	19,  // 210: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	233, // 211: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	21,  // 212: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 213: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 214: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 215: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 216: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	18,  // 217: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	138, // 218: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	177, // 219: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	25,  // 220: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	149, // 221: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	150, // 222: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	151, // 223: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	152, // 224: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	158, // 225: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	159, // 226: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	68,  // 227: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	160, // 228: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	163, // 229: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	168, // 230: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	176, // 231: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	154, // 232: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	161, // 233: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	153, // 234: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	162, // 235: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	73,  // 236: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	74,  // 237: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	169, // 238: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	76,  // 239: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	175, // 240: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	163, // 241: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	164, // 242: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	165, // 243: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	166, // 244: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	147, // 245: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	148, // 246: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	28,  // 247: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	170, // 248: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	152, // 249: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	155, // 250: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	41,  // 251: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	156, // 252: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	157, // 253: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	171, // 254: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	46,  // 255: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	173, // 256: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	174, // 257: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	42,  // 258: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	75,  // 259: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	139, // 260: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	140, // 261: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	141, // 262: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	143, // 263: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	145, // 264: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	172, // 265: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	150, // 266: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	63,  // 267: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	59,  // 268: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	57,  // 269: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	193, // 270: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	194, // 271: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	198, // 272: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	234, // 273: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	11,  // 274: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	29,  // 275: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	26,  // 276: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	16,  // 277: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	235, // 278: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	149, // 279: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	150, // 280: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 281: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	30,  // 282: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 283: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 284: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	236, // 285: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	237, // 286: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 287: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	106, // 288: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	81,  // 289: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	200, // 290: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	93,  // 291: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	15,  // 292: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	102, // 293: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	183, // 294: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	109, // 295: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	178, // 296: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	181, // 297: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	199, // 298: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	90,  // 299: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	88,  // 300: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	105, // 301: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	184, // 302: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 303: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	104, // 304: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	13,  // 305: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	142, // 306: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	71,  // 307: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	60,  // 308: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	185, // 309: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	185, // 310: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	188, // 311: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	190, // 312: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	180, // 313: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	179, // 314: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	182, // 315: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	25,  // 316: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	186, // 317: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	186, // 318: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	187, // 319: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	192, // 320: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	191, // 321: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	189, // 322: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	93,  // 323: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	109, // 324: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	191, // 325: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	187, // 326: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	107, // 327: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	107, // 328: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	83,  // 329: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	84,  // 330: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	83,  // 331: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	128, // 332: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	18,  // 333: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 334: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 335: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 336: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 337: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 338: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	339, // [339:339] is the sub-list for method output_type
+	339, // [339:339] is the sub-list for method input_type
+	339, // [339:339] is the sub-list for extension type_name
+	339, // [339:339] is the sub-list for extension extendee
+	0,   // [0:339] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -21802,6 +22096,7 @@ func file_orrery_proto_init() {
 		(*Command_WriteToken)(nil),
 		(*Command_Ping)(nil),
 		(*Command_Detach)(nil),
+		(*Command_RenameJob)(nil),
 		(*Command_MarkOrphan)(nil),
 		(*Command_RerunEarly)(nil),
 		(*Command_Holds)(nil),
@@ -21826,7 +22121,7 @@ func file_orrery_proto_init() {
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[137].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[138].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -21870,6 +22165,7 @@ func file_orrery_proto_init() {
 		(*Request_Identify)(nil),
 		(*Request_Trial)(nil),
 		(*Request_Detach)(nil),
+		(*Request_RenameJob)(nil),
 		(*Request_Ping)(nil),
 		(*Request_RerunEarly)(nil),
 		(*Request_Release)(nil),
@@ -21879,12 +22175,12 @@ func file_orrery_proto_init() {
 		(*Request_FlushArchive)(nil),
 		(*Request_ListArchiveRows)(nil),
 	}
-	file_orrery_proto_msgTypes[169].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[172].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[187].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[190].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
@@ -21895,7 +22191,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   235,
+			NumMessages:   238,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -212,7 +212,7 @@ func (w *world) restore(name, token string) {
 func TestEveryChangeIsAudited(t *testing.T) {
 	byChange := map[string]bool{ // these change the state, which records the row
 		"putConfig": true, "restoreJobs": true, "applyJobs": true, "createJob": true, "patchJob": true, "replaceJob": true, "deleteJob": true,
-		"moveJobs": true, "runJob": true, "runJobToo": true, "bulk": true, "toggleJob": true, "enableJob": true, "disableJob": true, "clearHistory": true, "rerunEarly": true, "detachJob": true, "acknowledgeJob": true, "unacknowledgeJob": true, "cancelExecution": true,
+		"moveJobs": true, "runJob": true, "runJobToo": true, "bulk": true, "toggleJob": true, "enableJob": true, "disableJob": true, "clearHistory": true, "rerunEarly": true, "detachJob": true, "renameJob": true, "acknowledgeJob": true, "unacknowledgeJob": true, "cancelExecution": true,
 		"pause": true, "unpause": true, "pauseSchedule": true, "resumeSchedule": true, "setSecret": true, "removeSecret": true,
 		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true, "pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
 		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true, "releaseExecution": true, "retryExecution": true, "markDone": true,

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -81,6 +82,15 @@ var jobWriteRoutes = []operation{{
 	common:   conditionalWrite,
 	response: typeOf[api.Job](),
 	handler:  plain(disableJob),
+}, {
+	method:   "POST",
+	path:     "/v1/jobs/{job}/rename",
+	id:       "renameJob",
+	summary:  "give a job another name, also in its history, the jobs that depend on it and the pauses that list it",
+	needs:    writeScope,
+	common:   conditionalWrite,
+	response: typeOf[api.Job](),
+	handler:  withParams(renameJob),
 }, {
 	method:   "DELETE",
 	path:     "/v1/jobs/{job}/dependents",
@@ -172,6 +182,28 @@ func deleteJob(c *call) error {
 		return inUse(err, view.GetDependents())
 	}
 	return httpError{err, http.StatusNotFound}
+}
+
+type renameParams struct {
+	To string `query:"to" doc:"the new name"`
+}
+
+func renameJob(c *call, q renameParams) error {
+	name := c.r.PathValue("job")
+	if q.To == "" {
+		return orrery.Invalidf("to: missing: expected the new name")
+	}
+	cond, err := c.condition(name)
+	if err != nil {
+		return err
+	}
+	view, done, err := plan.Rename(c.client(), name, q.To, cond.version)
+	if err != nil {
+		return cond.explainConflict(err)
+	}
+	c.setResultHeaders(done)
+	c.w.Header().Set("Location", "/v1/jobs/"+url.PathEscape(q.To))
+	return showJob(c, http.StatusOK, view)
 }
 
 type detachParams struct {

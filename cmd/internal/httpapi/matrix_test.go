@@ -275,6 +275,11 @@ var cells = map[string]cell{
 
 	"exchangeToken": {}, "detachJob": {path: "/v1/jobs/%-spare/dependents", prepare: spare, futile: true},
 
+	"renameJob": {path: "/v1/jobs/%-spare/rename?to=%-renamed", prepare: func(w *teams, r room) string {
+		sending("DELETE", "/v1/jobs/%-renamed", "")(w, r)
+		return spare(w, r)
+	}},
+
 	"listDropped": {}, "dismissDropped": {},
 
 	"listSecrets":  {},

@@ -3,6 +3,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -236,9 +237,9 @@ func groupIdentity(cluster string, uid uint64, topic string) string {
 	return hex.EncodeToString(identity[:4])
 }
 
-// groupPrefix begins the groups of all jobs that have had this name.
+// groupPrefix begins the groups of all jobs that were created with this name. A rename keeps it.
 func (s *subscription) groupPrefix() string {
-	return "orrery-" + notInGroupName.ReplaceAllString(s.trigger.GetJob(), "_") + "-"
+	return "orrery-" + notInGroupName.ReplaceAllString(cmp.Or(s.trigger.GetFirstName(), s.trigger.GetJob()), "_") + "-"
 }
 
 // start returns where a group begins that the broker does not know, or has forgotten.

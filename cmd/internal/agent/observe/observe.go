@@ -152,6 +152,8 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 		o.log.Info(logMessages[e.GetKind()], "version", e.GetVersion())
 	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted, store.EventResourcePut, store.EventResourceDeleted:
 		o.log.Info(logMessages[e.GetKind()], "name", e.GetName(), "version", e.GetVersion())
+	case store.EventJobRenamed:
+		o.log.Info(logMessages[e.GetKind()], job, "to", e.GetName())
 	case store.EventClockSet:
 		o.log.Warn(logMessages[e.GetKind()], "by", time.Duration(e.GetForNs()))
 	case store.EventRanEarly:
@@ -180,6 +182,7 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 var logMessages = map[string]string{
 	store.EventJobPut:          "job written",
 	store.EventJobDeleted:      "job deleted",
+	store.EventJobRenamed:      "job renamed",
 	store.EventJobEnabled:      "job enabled",
 	store.EventJobDisabled:     "job disabled",
 	store.EventHistoryCleared:  "history cleared",

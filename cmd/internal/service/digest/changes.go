@@ -90,7 +90,7 @@ func (c *changes) event(e *orrerypb.Event) {
 	c.index = max(c.index, e.GetIndex())
 	job, state := jobIn{e.GetJob(), e.GetScope()}, ""
 	switch e.GetKind() {
-	case store.EventJobPut, store.EventJobDeleted, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventDueAgain, store.EventRanEarly, store.EventHistoryCleared, store.EventJobHeld,
+	case store.EventJobPut, store.EventJobDeleted, store.EventJobRenamed, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventDueAgain, store.EventRanEarly, store.EventHistoryCleared, store.EventJobHeld,
 		store.EventAcknowledged, store.EventBooked, store.EventBookingCancelled:
 		c.write(job)
 	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised,

@@ -29,6 +29,18 @@ func (c *Client) Toggle(r *orrerypb.ToggleRequest) (Written, error) {
 	return c.write(change{action: store.ActionEnableJob, target: r.GetName(), body: &orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: r}}})
 }
 
+// RenameJob gives a job another name, if it is at a version; 0: any.
+func (c *Client) RenameJob(name, to string, version uint64) (Written, error) {
+	done, err := c.write(change{
+		action: store.ActionRenameJob, target: name,
+		body: &orrerypb.Request{Body: &orrerypb.Request_RenameJob{RenameJob: &orrerypb.RenameJobRequest{Name: name, To: to, CheckVersion: version}}},
+	})
+	if isUnknownKind(err) {
+		err = orrery.Errorf(orrery.Conflict, "jobs can be renamed once all servers run this release")
+	}
+	return done, err
+}
+
 // ClearHistory deletes the closed executions of a job and resets its counters.
 func (c *Client) ClearHistory(job string) (Written, error) {
 	return c.write(change{

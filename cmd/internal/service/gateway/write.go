@@ -127,7 +127,7 @@ func (c *Client) commit(body *orrerypb.Request) (*orrerypb.Response, error) {
 	index := response.GetAnswer().GetIndex()
 	storeMax(&g.confirmedIndex, index)
 	storeMax(&c.request.Freshness.MinIndex, index)
-	if body.GetConfig() != nil || body.GetPause() != nil || body.GetSetArchive() != nil || body.GetWriteNamed() != nil {
+	if body.GetConfig() != nil || body.GetPause() != nil || body.GetSetArchive() != nil || body.GetWriteNamed() != nil || body.GetRenameJob() != nil {
 		storeMax(&g.settingsIndex, index)
 	}
 	if body.GetWriteToken() != nil || body.GetWriteNamed().GetNamed().GetKind() == api.KindScope {

@@ -74,7 +74,7 @@ func (l *List) describe(j *listedJob) api.Change {
 			shown.Cautions = read.Job.Cautions(stored, job, cfg)
 		}
 	}
-	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
+	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(job.Name), textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
 		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job), l.withheld.Warnings(l.client, ch.job), scopeWarnings(l.client, l.catalog, ch.job))
 	l.existing[job.Name].addWaiting(&shown, job)
 	shown.ScheduleText, shown.Next = l.schedule(ch.job)

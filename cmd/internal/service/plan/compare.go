@@ -109,6 +109,7 @@ func detached(value any) any {
 type existingJob struct {
 	name, scope  string
 	needs        []string // as in a step
+	formerNames  []string
 	waits        int32
 	uid, version uint64
 	createdNs    int64
@@ -135,6 +136,9 @@ func newExistingJob(v *orrerypb.JobView) *existingJob {
 		e.needs = append(e.needs, need.GetJob())
 	}
 	e.waits, e.open, e.bookings = int32(len(job.GetWaitFor())), int32(state.GetOpen()), int32(state.GetBookings())
+	for _, former := range state.GetFormerNames() {
+		e.formerNames = append(e.formerNames, former.GetName())
+	}
 	e.legacyKnown = v.GetRecord().GetLegacyKnown()
 	e.job, _ = proto.Marshal(job) // it was decoded from the same format
 	return e

@@ -172,5 +172,8 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 			versions[i-1].Changed = api.Differing(versions[i].Job, versions[i-1].Job)
 		}
 	}
+	for i := range versions { // otherwise restoring one from before a rename would create another job
+		versions[i].Job.ID, versions[i].Job.Name = versions[0].Job.ID, versions[0].Job.Name
+	}
 	return versions, nil
 }

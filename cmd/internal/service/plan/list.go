@@ -45,6 +45,8 @@ type List struct {
 	jobs     []*listedJob     // in the order of their changes
 	features gateway.Features // of the first job that the state cannot store yet; zero: there is none
 
+	renamedTo map[string]string // the existing job that had the name of a new one
+
 	// While the list is read:
 	wanted      jobSet[definition.Source] // kept if waits is set
 	definitions []*definition.Definition  // all but jobs
@@ -86,6 +88,9 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 	}
 	if declared.Prune || declared.PruneScope {
 		l.prune()
+	}
+	if err := l.findRenamed(); err != nil {
+		return nil, err
 	}
 	if l.jobs, err = arrange(c, l.existing, l.wanted.byName); err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Find returns an execution of a job, and the number of the part that id names. The error is NotFound if the job has none
@@ -26,10 +27,22 @@ func Find(c *gateway.Client, job, id string) (*orrerypb.ExecutionRecord, int, er
 	if err != nil {
 		return nil, 0, err
 	}
-	if record.GetJobName() != job || part > 0 && part >= len(record.GetSlots()) {
+	if !belongsTo(c, record, job) || part > 0 && part >= len(record.GetSlots()) {
 		return nil, 0, unknown
 	}
 	return record, part, nil
+}
+
+// belongsTo reports whether an execution is one of a job. Either may have a name from before a rename.
+func belongsTo(c *gateway.Client, record *orrerypb.ExecutionRecord, job string) bool {
+	if record.GetJobName() == job {
+		return true
+	}
+	if view, err := c.PeekJob(job); err == nil && view.GetState().GetUid() == record.GetUid() {
+		return true
+	}
+	view, err := c.PeekJob(record.GetJobName())
+	return err == nil && view.GetState().GetUid() == record.GetUid() && store.HadName(view.GetState(), job)
 }
 
 // Parts returns all parts of an execution with their details or, if id names a part, that one.

@@ -99,7 +99,7 @@ func readAgain(c *gateway.Client, old *orrerypb.ExecutionRecord, body *orrerypb.
 	}
 	plain = orrery.Given{Values: plain}.With(orrery.Given{Values: changed}).Values
 	_, err = store.ValuesOf(&job, &orrerypb.ExecutionRecord{
-		Given: wire.FromGiven(kept.With(orrery.Given{Values: plain})), Inherited: old.GetInherited(), Parents: old.GetParents(),
+		Given: wire.FromGiven(kept.With(orrery.Given{Values: plain})), Inherited: old.GetInherited(), Parents: currentParents(c, job, old),
 	})
 	if lost != nil && former.Unfit() != "" && (err != nil || len(changed) == 0 && len(job.Params) > 0) {
 		return nil, orrery.Invalidf("execution %d: %v; %v: give the values yourself", old.GetId(), cmp.Or(err, errors.New(former.Unfit())), lost)
@@ -108,6 +108,20 @@ func readAgain(c *gateway.Client, old *orrerypb.ExecutionRecord, body *orrerypb.
 	}
 	sealed, err := c.SealUnchecked(job.Params, plain)
 	return cmp.Or(wire.FromGiven(kept.With(sealed)), &orrerypb.Values{}), err
+}
+
+// currentParents returns the parents of an execution of a job under the names that their jobs have now.
+func currentParents(c *gateway.Client, job orrery.Job, x *orrerypb.ExecutionRecord) []*orrerypb.Parent {
+	var needed []*orrerypb.JobState
+	for _, need := range job.Needs {
+		if view, err := c.PeekJob(need.Job); err == nil {
+			needed = append(needed, view.GetState())
+		}
+	}
+	return store.CurrentParents(x.GetParents(), needed, func(id uint64) uint64 {
+		parent, _ := c.PeekExecution(id)
+		return parent.GetUid()
+	})
 }
 
 func repair(c *gateway.Client, r *orrerypb.Repair) (parts []api.Execution, done gateway.Written, err error) {

@@ -1,0 +1,128 @@
+package store
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A job does not leave a pause by getting another name.
+
+// pausesOf returns the pauses that cover a job, unless they have certainly ended and hold nothing of it.
+func (c *transaction) pausesOf(j *job) (all []*orrerypb.NamedRecord) {
+	for _, ref := range c.s.catalog.refs(wire.KindPause) {
+		record := c.s.catalog.current(ref)
+		p := record.Named.Pause
+		ended := p.UntilNs != 0 && p.UntilNs <= c.at || p.Schedule == "" && p.ResumedNs != 0
+		if coversName(p, j.Name, j.Scope) && (!ended || isDue(dueOf(j.JobState), c.at) && j.PausedBy == record.Named.Name) {
+			all = append(all, record)
+		}
+	}
+	return all
+}
+
+func coversName(p *orrerypb.Pause, name, scope string) bool {
+	return orrery.Pause{Jobs: p.Jobs, Scope: p.Scope, Members: p.Members}.CoversJob(name, scope)
+}
+
+// checkPausesFollow rejects a name that a pause of the job would not cover, and cannot be made to.
+func (c *transaction) checkPausesFollow(j *job, to string) *orrerypb.Answer {
+	for _, record := range c.pausesOf(j) {
+		p, shown := record.Named.Pause, "a pause that you may not see"
+		if Shows(c.rights, record.Named) {
+			shown = "pause " + record.Named.Name
+		}
+		switch {
+		case coversName(p, to, j.Scope):
+		case !c.mayWrite(p.Scope):
+			return refuse(orrery.Forbidden, "%s covers job %q, but would not cover %q, and you may not change it: ask its owner to add that name", shown, j.Name, to)
+		case !slices.Contains(p.Jobs, j.Name):
+			return refuse(orrery.Conflict, "%s covers job %q by a pattern that %q does not match: add that name to its jobs first", shown, j.Name, to)
+		}
+	}
+	return nil
+}
+
+// renameInPauses changes the pauses that list a job, which still has its former name.
+func (c *transaction) renameInPauses(j *job, to string) {
+	failurePause := FailurePause(j.JobState)
+	for _, record := range c.pausesOf(j) {
+		if p := record.Named.Pause; slices.Contains(p.Jobs, j.Name) && c.mayWrite(p.Scope) {
+			if name := c.renameInPause(record, j, to); record.Named.Name == failurePause {
+				failurePause = name
+			}
+		}
+	}
+	if j.PausedAfter {
+		j.FailurePause = ifElse(failurePause == FailurePause(&orrerypb.JobState{Uid: j.Uid, Name: to}), "", failurePause)
+	}
+}
+
+// renameInPause writes a version of a pause that lists a job by its new name, and returns the name of the pause.
+func (c *transaction) renameInPause(current *orrerypb.NamedRecord, j *job, to string) string {
+	name := c.followingName(current.Named, j.Name, to)
+	c.hold(j, "", 0) // the Scheduler holds it again
+
+	// Earlier versions decide about the due times that they have held, so they must cover the new name too.
+	var versions []namedVersion
+	for _, v := range c.s.catalog.versions[refOf(wire.KindPause, current.Named.Name)] {
+		record := proto.CloneOf(v.NamedRecord)
+		record.Named.Name, record.Revision = name, c.nextRevision()
+		if p := record.Named.Pause; coversName(p, j.Name, j.Scope) && !coversName(p, to, j.Scope) {
+			p.Jobs = append(p.Jobs, to)
+		}
+		versions = append(versions, parseVersion(record))
+	}
+	named := proto.CloneOf(current.Named)
+	named.Name, named.Pause.Jobs = name, renamedIn(named.Pause.Jobs, j.Name, to)
+	if name != current.Named.Name {
+		c.deleteNamed(current, orrery.ReasonNone)
+	}
+	c.revise(named, versions)
+	author := c.author
+	if current.Author == nil { // it stays one that pause_after began
+		c.author = nil
+	}
+	written := c.putNamed(named, current)
+	c.author = author
+	c.addAudit(&orrerypb.AuditRecord{Action: ActionPutPause, About: name, Version: written.Version, Scope: named.Pause.Scope})
+	c.renameInHolds(current.Named.Name, named)
+	return name
+}
+
+func renamedIn(patterns []string, from, to string) []string {
+	if slices.Contains(patterns, to) {
+		return slices.DeleteFunc(patterns, func(pattern string) bool { return pattern == from })
+	}
+	replaceName(patterns, from, to)
+	return patterns
+}
+
+// followingName returns the name that a pause has after a rename. Those that Orrery writes for one job are recognized
+// by having that job's name in theirs.
+func (c *transaction) followingName(named *orrerypb.Named, from, to string) string {
+	const maxName = 128
+	for _, prefix := range []string{"failing-", "skip-", "disable-"} {
+		if len(named.Pause.Jobs) == 1 && orrery.IsPauseNamed(named.Name, prefix+from) && len(prefix+to) <= maxName {
+			return orrery.FreePauseName(prefix+to, func(name string) bool { return c.s.catalog.current(refOf(wire.KindPause, name)) != nil })
+		}
+	}
+	return named.Name
+}
+
+// renameInHolds updates a pause that is in force. The leader will do so too, but held runs would be free until then.
+func (c *transaction) renameInHolds(former string, named *orrerypb.Named) {
+	holds := load[orrerypb.Holds](c.t, inForceKey)
+	i := slices.IndexFunc(holds.GetHolds(), func(h *orrerypb.Hold) bool { return h.Pause == former })
+	if i < 0 {
+		return
+	}
+	holds.Holds[i].Pause, holds.Holds[i].Jobs = named.Name, named.Pause.Jobs
+	slices.SortFunc(holds.Holds, func(a, b *orrerypb.Hold) int { return strings.Compare(a.Pause, b.Pause) })
+	c.t.put(inForceKey, encode(holds))
+}
