@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,24 +24,31 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 )
 
 const (
-	defaultExecutions = 10   // default number of executions
-	maxExecutions     = 1000 // maximum number of executions with --since
-	maxJobQueries     = 50   // up to this many jobs are queried one by one; more share one query
-	defaultTail       = 10   // default number of existing lines with --follow
+	defaultExecutions = 10      // default number of executions
+	maxExecutions     = 1000    // default number of executions with --since or --grep
+	maxLimit          = 100_000 // of --limit: their list takes some hundred MB
+	maxJobQueries     = 50      // up to this many jobs are queried one by one; more share one query
+	defaultTail       = 10      // default number of existing lines with --follow
 )
 
 // logsFlags has the flags of the command.
 type logsFlags struct {
-	jobs   []string // names and patterns; empty: all
-	follow bool
-	failed bool
-	since  time.Duration
-	tail   int // lines; negative: all
-	times  bool
-	ids    bool
+	jobs    []string // names and patterns; empty: all
+	follow  bool
+	failed  bool
+	created period
+	limit   int // of executions; 0: the default
+	tail    int // lines; negative: all
+	times   bool
+	ids     bool
+
+	text       string // of --grep
+	ignoreCase bool
+	pattern    *regexp.Regexp // nil: all lines are shown
 }
 
 func logsCommand() *cobra.Command {
@@ -50,13 +58,19 @@ func logsCommand() *cobra.Command {
 		Short: "Show the output of many jobs, each line prefixed with its job",
 		Long: "Show the output of the named jobs, or of all jobs. By default it shows the latest 10 executions; with\n" +
 			"-f it follows new output until interrupted. JOB can be a quoted pattern, such as 'backup-*'. For the\n" +
-			"exact output of one execution, use `orrery execution logs`.",
+			"exact output of one execution, use `orrery execution logs`.\n\n" +
+			"--grep shows only the lines that match. It searches all attempts of the latest 1000 executions, on the\n" +
+			"members that have their output. Warnings on stderr say what the answer lacks: executions or output that\n" +
+			"are no longer kept, or a member that does not respond.",
 		ValidArgsFunction: completeNames(jobNames),
-		Example:           "  orrery logs -f\n  orrery logs -f 'backup-*'\n  orrery logs --failed --since 12h",
+		Example:           "  orrery logs -f\n  orrery logs -f 'backup-*'\n  orrery logs --failed --since 12h\n  orrery logs billing --since 7d --grep 'ERROR|timeout' --ids",
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		l.jobs = append(l.jobs, names...)
 		if !cmd.Flags().Changed("tail") && l.follow {
 			l.tail = defaultTail
+		}
+		if err := l.check(cmd); err != nil {
+			return err
 		}
 		return l.run(cmd, c)
 	})
@@ -64,7 +78,10 @@ func logsCommand() *cobra.Command {
 	f.BoolVarP(&l.follow, "follow", "f", false, "follow new output until interrupted")
 	f.StringArrayVar(&l.jobs, "job", nil, "show only this job, or jobs that match this pattern; repeatable")
 	_ = f.MarkHidden("job") // the released spelling of JOB
-	sinceFlag(f, &l.since, "show only executions created")
+	l.created.addFlags(f, "show only executions created")
+	f.IntVar(&l.limit, "limit", 0, "number of executions, from the latest; the default is 10, or 1000 with --since, --until or --grep")
+	f.StringVar(&l.text, "grep", "", "show only the lines that match this regular `expression`")
+	f.BoolVarP(&l.ignoreCase, "ignore-case", "i", false, "with --grep: ignore case")
 	f.BoolVar(&l.failed, "failed", false, "show only executions that failed or were lost; with -f, as soon as they do")
 	f.IntVarP(&l.tail, "tail", "n", -1, "number of existing lines to show, from the end; -1 shows all, and -f changes the default to 10")
 	f.BoolVarP(&l.times, "timestamps", "t", false, "show when each line was written")
@@ -73,18 +90,38 @@ func logsCommand() *cobra.Command {
 	return cmd
 }
 
-func (l *logsFlags) run(cmd *cobra.Command, c *client.Client) error {
+// check rejects flags that are wrong or do not go together, and parses --grep.
+func (l *logsFlags) check(cmd *cobra.Command) (err error) {
 	for _, pattern := range l.jobs {
 		if _, err := path.Match(pattern, ""); err != nil || pattern == "" {
 			return usagef("job %q: expected a name, or a pattern such as 'backup-*'", pattern)
 		}
 	}
+	switch given := cmd.Flags().Changed; {
+	case given("limit") && (l.limit < 1 || l.limit > maxLimit):
+		return usagef("--limit %d: expected 1 to %d", l.limit, maxLimit)
+	case given("until") && l.follow:
+		return usagef("--until and --follow: expected only one of them")
+	case given("tail") && given("grep") && !l.follow:
+		return usagef("--tail and --grep: expected only one of them, except with --follow")
+	case given("grep"):
+		if l.pattern, err = runs.ParsePattern(l.text, l.ignoreCase); err != nil {
+			return usagef("--%v", err)
+		}
+	case l.ignoreCase:
+		return usagef("--ignore-case: expected --grep too")
+	}
+	return l.created.check()
+}
+
+func (l *logsFlags) run(cmd *cobra.Command, c *client.Client) error {
 	printer.AllowColours(cmd.OutOrStdout())
 	out := newLineMerger(cmd.OutOrStdout())
-	out.timed = l.times
-	cmd.SetErr(&syncWriter{w: cmd.ErrOrStderr()})
+	out.timed, out.only = l.times, l.pattern
 	f := newFollower(cmd, c, l, out)
-	latest, err := l.latest(cmd, c)
+	f.stderr = cmd.ErrOrStderr()
+	cmd.SetErr(&syncWriter{w: f.stderr})
+	latest, err := l.latest(cmd.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -93,14 +130,43 @@ func (l *logsFlags) run(cmd *cobra.Command, c *client.Client) error {
 		if err != nil {
 			return err
 		}
-		return f.follow(latest, running)
+		l.printOmissions(cmd.ErrOrStderr(), latest)
+		return f.follow(latest.Executions, running)
 	}
-	for _, x := range latest {
+	defer l.printOmissions(cmd.ErrOrStderr(), latest) // last, where they are seen
+	defer f.gaps.print(cmd.ErrOrStderr())
+	if l.pattern != nil {
+		return f.grep(latest.Executions)
+	}
+	for _, x := range latest.Executions {
 		if err := f.showLatest(x); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// wantsAll reports whether the user asks about all executions of a period, rather than for the latest few.
+func (l *logsFlags) wantsAll() bool {
+	from, to := l.created.bounds(time.Now())
+	return !from.IsZero() || !to.IsZero() || l.pattern != nil && !l.follow
+}
+
+// printOmissions says which executions and attempts the answer lacks. The list is one of [logsFlags.latest].
+func (l *logsFlags) printOmissions(w io.Writer, list api.ExecutionList) {
+	if !l.wantsAll() {
+		return
+	}
+	all := list.Executions
+	if l.pattern == nil && slices.ContainsFunc(all, func(x api.Execution) bool { return x.Attempt > 1 }) {
+		fmt.Fprintln(w, "not shown: the earlier attempts of executions that were retried (--grep searches them)")
+	}
+	if list.More != 0 {
+		fmt.Fprintf(w, "warning: only the latest %d executions were read; raise --limit, or name a job or a shorter period\n", countExecutions(all))
+	}
+	if since := list.CompleteSince; !since.IsZero() && (list.More == 0 || len(all) == 0 || all[0].CreatedAt.Before(since)) {
+		fmt.Fprintln(w, describeCut(since))
+	}
 }
 
 // wants reports whether a job is selected.
@@ -127,44 +193,52 @@ func (l *logsFlags) states() string {
 	return "running,backoff,cancelling,succeeded,failed,lost,cancelled"
 }
 
-// latest returns the executions to show at first, oldest first, with an entry for each part.
-func (l *logsFlags) latest(cmd *cobra.Command, c *client.Client) (all []api.Execution, err error) {
+// latest returns the executions to show at first, oldest first, with an entry for each part. More is not 0 if there
+// may be older ones.
+func (l *logsFlags) latest(ctx context.Context, c *client.Client) (list api.ExecutionList, err error) {
 	jobs := []string{""} // all jobs
 	if len(l.jobs) > 0 {
-		if jobs, err = matchJobs(cmd.Context(), c, l.jobs); err != nil {
-			return nil, err
+		if jobs, err = matchJobs(ctx, c, l.jobs); err != nil {
+			return list, err
 		}
 	}
-	most := defaultExecutions
-	q := client.ExecutionQuery{State: l.states(), Limit: defaultExecutions}
-	if l.since > 0 {
-		most, q.Limit, q.From = maxExecutions, maxExecutions, time.Now().Add(-l.since)
+	most := cmp.Or(l.limit, defaultExecutions)
+	if l.wantsAll() {
+		most = cmp.Or(l.limit, maxExecutions)
 	}
+	q := client.ExecutionQuery{State: l.states(), Limit: most}
+	q.From, q.To = l.created.bounds(time.Now())
 	if len(jobs) > maxJobQueries {
-		jobs, q.Limit = []string{""}, maxExecutions
+		jobs, q.Limit = []string{""}, max(most, maxExecutions)
 	}
 	for _, q.Job = range jobs {
-		some, err := c.Executions(cmd.Context(), q)
+		some, err := c.ListExecutions(ctx, q)
 		if err != nil {
-			return nil, err
+			return list, err
 		}
-		all = append(all, some...)
+		if some.CompleteSince.After(list.CompleteSince) {
+			list.CompleteSince = some.CompleteSince
+		}
+		wanted := slices.DeleteFunc(some.Executions, func(x api.Execution) bool { return q.Job == "" && !l.wants(x.JobName) })
+		list.Executions, list.More = append(list.Executions, wanted...), max(list.More, some.More)
+		keepLatest(&list, most)
 	}
-	all = slices.DeleteFunc(all, func(x api.Execution) bool { return !l.wants(x.JobName) })
+	return list, nil
+}
+
+// keepLatest sorts a list, oldest first, and drops all but the latest n executions.
+func keepLatest(list *api.ExecutionList, n int) {
+	all := list.Executions
 	slices.SortStableFunc(all, func(x, y api.Execution) int { return cmp.Or(cmp.Compare(x.Group, y.Group), cmp.Compare(x.ID, y.ID)) })
-	executions := 0
 	for i, x := range slices.Backward(all) {
 		if i == len(all)-1 || all[i+1].Group != x.Group {
-			executions++
+			n--
 		}
-		if executions > most {
-			if l.since > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "only the latest %d executions are shown\n", most)
-			}
-			return all[i+1:], nil
+		if n < 0 {
+			list.Executions, list.More = all[i+1:], uint64(all[i+1].Group)
+			return
 		}
 	}
-	return all, nil
 }
 
 // running returns the running executions, which are followed however old they are.
@@ -188,7 +262,9 @@ type follower struct {
 	cmd    *cobra.Command
 	client *client.Client
 	*logsFlags
-	lines *lineMerger
+	lines  *lineMerger
+	stderr io.Writer // of cmd, without the lock, which hides that it is a terminal
+	gaps   gaps      // not with --follow
 
 	wg         sync.WaitGroup
 	streams    chan struct{} // limits outputs to maxFollowed
@@ -410,7 +486,11 @@ func (f *follower) showLatest(x api.Execution) error {
 	err := f.show(x, x.Attempt, true)
 	switch orrery.CodeOf(err) {
 	case orrery.NotFound, orrery.Unavailable: // one member losing output must not hide the others'
-		f.printError(fmt.Errorf("execution %s of %s: %w", x.ID, x.JobName, err))
+		if f.logsFlags.follow {
+			f.printError(fmt.Errorf("execution %s of %s: %w", x.ID, x.JobName, err))
+		} else {
+			f.gaps.add(x, err.Error())
+		}
 		return nil
 	}
 	return err
@@ -428,6 +508,23 @@ func (f *follower) show(x api.Execution, attempt int, tail bool) (err error) {
 			return err
 		}
 	}
+	w := f.writerOf(x)
+	if !f.logsFlags.follow {
+		var incomplete bool
+		if incomplete, err = f.client.Records(ctx, x.JobName, x.ID, attempt, from, w.write); incomplete {
+			f.gaps.add(x, "only a part of it could be read")
+		}
+	} else if after, failed := f.client.Position(ctx, x.JobName, x.ID, attempt, from); failed != nil {
+		err = failed
+	} else {
+		err = followAttempt(f.cmd, f.client, x.JobName, x.ID, attempt, after, w.write)
+	}
+	w.close()
+	return err
+}
+
+// writerOf returns a writer for the lines of a part.
+func (f *follower) writerOf(x api.Execution) *lineWriter {
 	name := x.JobName
 	if len(x.Members) > 1 {
 		name += "@" + x.NodeName
@@ -436,15 +533,7 @@ func (f *follower) show(x api.Execution, attempt int, tail bool) (err error) {
 	if f.ids {
 		w.id = x.ID
 	}
-	if !f.logsFlags.follow {
-		err = f.client.Records(ctx, x.JobName, x.ID, attempt, from, w.write)
-	} else if after, failed := f.client.Position(ctx, x.JobName, x.ID, attempt, from); failed != nil {
-		err = failed
-	} else {
-		err = followAttempt(f.cmd, f.client, x.JobName, x.ID, attempt, after, w.write)
-	}
-	w.close()
-	return err
+	return w
 }
 
 const (
@@ -464,6 +553,7 @@ type lineMerger struct {
 	terminal bool // align the names
 	coloured bool
 	timed    bool
+	only     *regexp.Regexp // of the lines that it splits; nil: all
 
 	mu    sync.Mutex
 	width int // of the longest name so far
@@ -522,7 +612,9 @@ func (w *lineWriter) close() {
 func (w *lineWriter) flush(stream string) {
 	text := w.partial[stream]
 	w.partial[stream] = nil
-	w.line(w.name, w.id, w.at[stream], text)
+	if w.only == nil || w.only.Match(bytes.TrimSuffix(text, []byte("\r"))) {
+		w.line(w.name, w.id, w.at[stream], text)
+	}
 }
 
 // line prints a complete line. It can be called concurrently.

@@ -91,6 +91,8 @@ type API struct {
 	testRuns   *pool
 	rehearsals rehearsals
 
+	longSearches chan struct{} // has an element for each
+
 	document func() ([]byte, error) // the OpenAPI document, created on first use
 }
 
@@ -107,7 +109,8 @@ func New(b Backend, o Options) *API {
 		Gate: newGate(b, o), backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(),
 		rates: newRates(o.Rate, 2*o.Rate), shares: shares{open: map[string]int{}}, rehearsals: newRehearsals(),
 		requests: newPool(maxRequests), longLists: newPool(maxLists), testRuns: newPool(maxTestRuns),
-		document: sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
+		longSearches: make(chan struct{}, maxLongSearches),
+		document:     sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
 	}
 	options := gateway.Options{Vault: o.Vault, RightsChanged: a.Gate.known.forget}
 	if o.OpenArchive != nil {

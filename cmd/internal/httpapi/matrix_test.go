@@ -321,6 +321,7 @@ var cells = map[string]cell{
 	"outlookOfJob": {path: "/v1/jobs/%-held/outlook"},
 
 	"getExecution":     {path: "/v1/jobs/%-fails/executions/$id", prepare: failed},
+	"searchOutput":     {path: "/v1/jobs/%-fails/executions/$id/output/matches?grep=.", prepare: failed},
 	"output":           {path: "/v1/jobs/%-fails/executions/$id/output", prepare: failed},
 	"getParts":         {path: "/v1/executions/$id", prepare: failed},
 	"why":              {path: "/v1/executions/$id/why", prepare: sending("POST", "/v1/jobs/%-waits", "")},

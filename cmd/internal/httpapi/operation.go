@@ -15,7 +15,7 @@ var operations = slices.Concat(
 	pageRoutes, processRoutes, memberRoutes, raftRoutes, snapshotRoutes, statusRoutes, attentionRoutes, settingsRoutes, archiveRoutes, auditRoutes, eventRoutes,
 	sessionRoutes, loginRoutes, tokenRoutes, pipelineRoutes, secretRoutes,
 	jobRoutes, jobListRoutes, jobWriteRoutes, listRoutes, restoreRoutes, scheduleRoutes, calendarRoutes, pauseRoutes, rehearsalRoutes,
-	runRoutes, testRunRoutes, executionRoutes, outputRoutes, whyRoutes, bookingRoutes, backfillRoutes, pingRoutes(),
+	runRoutes, testRunRoutes, executionRoutes, outputRoutes, outputSearchRoutes, whyRoutes, bookingRoutes, backfillRoutes, pingRoutes(),
 	namedRoutes(api.KindCalendar), namedRoutes(api.KindPause), namedRoutes(api.KindResource), namedRoutes(api.KindScope),
 )
 

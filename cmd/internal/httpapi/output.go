@@ -39,6 +39,8 @@ type outputParams struct {
 	Range       string     `header:"Range" doc:"such as bytes=0-999, or bytes=-1000 for the end"` // handled by http.ServeContent
 	After       string     `query:"after" doc:"with follow: start after this event id or value of X-Orrery-Follow"`
 	LastEventID string     `header:"Last-Event-ID" doc:"id of the last event received"`
+
+	search *outputSearch // respond with its matches; nil: with the output
 }
 
 func (q outputParams) stream() spool.Stream {
@@ -218,6 +220,12 @@ func (memoryOutput) Of() (stream spool.Stream, at time.Time) { return spool.Stdo
 
 // serveOutput responds with an output or the requested range of it.
 func serveOutput(c *call, q outputParams, t outputSnapshot) error {
+	if text, is := t.(*spool.Text); is && text.Truncated() && (q.Records || q.search != nil) {
+		c.warn("the end of the output was not kept: it was too long, or the disk was full")
+	}
+	if q.search != nil {
+		return q.search.serve(c, t)
+	}
 	w := followable{slowWriter{c.w, c}, t}
 	if q.Records {
 		c.w.Header().Set("Content-Type", recordLines)

@@ -84,8 +84,11 @@ const maxWarning = 1 << 10
 
 // warn adds a Warning header.
 func (c *call) warn(message string) {
-	c.w.Header().Add("Warning", "299 orrery "+strconv.QuoteToASCII(text.Shorten(message, maxWarning)))
+	c.w.Header().Add("Warning", warningPrefix+strconv.QuoteToASCII(text.Shorten(message, maxWarning)))
 }
+
+// warningPrefix is the code and the agent in a Warning header.
+const warningPrefix = "299 orrery "
 
 // setETag sets the version of a job or of a named definition.
 func (c *call) setETag(version uint64) {

@@ -83,8 +83,9 @@ func (c *Client) output(ctx context.Context, job, id string, query url.Values, b
 	return c.open(ctx, public.Request{Path: jobPath(job, "executions", id, "output"), Query: query, Header: header})
 }
 
-// Records passes the output of an attempt so far to each, starting at byte from.
-func (c *Client) Records(ctx context.Context, job, id string, attempt int, from int64, each func(api.OutputEvent) error) error {
+// Records passes the output of an attempt so far to each, starting at byte from. incomplete reports that the
+// member has warned of missing output.
+func (c *Client) Records(ctx context.Context, job, id string, attempt int, from int64, each func(api.OutputEvent) error) (incomplete bool, err error) {
 	query := url.Values{"attempt": {strconv.Itoa(attempt)}, "records": {"true"}}
 	rest := ""
 	if from > 0 {
@@ -92,9 +93,19 @@ func (c *Client) Records(ctx context.Context, job, id string, attempt int, from 
 	}
 	response, err := c.output(ctx, job, id, query, rest)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer response.Body.Close()
+	return response.Header.Get("Warning") != "", readRecords(response, id, each)
+}
+
+// SearchOutput returns up to limit lines in the output of an attempt that match a regular expression.
+func (c *Client) SearchOutput(ctx context.Context, x *api.Execution, attempt int, pattern string, limit int) (found api.Matches, err error) {
+	query := url.Values{"attempt": {strconv.Itoa(attempt)}, "grep": {pattern}, "limit": {strconv.Itoa(limit)}}
+	return found, c.get(ctx, jobPath(x.JobName, "executions", x.ID, "output", "matches"), query, &found)
+}
+
+func readRecords(response *http.Response, id string, each func(api.OutputEvent) error) (err error) {
 	records := json.NewDecoder(response.Body)
 	isText := strings.HasPrefix(response.Header.Get("Content-Type"), "text/plain") // older members return text
 	buffer := make([]byte, 32<<10)

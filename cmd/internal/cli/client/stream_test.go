@@ -55,7 +55,7 @@ func TestRecords(t *testing.T) {
 		"nothing":       {serving(""), 0, "", ""},
 	} {
 		got := ""
-		err := connect(t, c.handler).Records(t.Context(), "a", "7", 1, c.from, func(o api.OutputEvent) error {
+		_, err := connect(t, c.handler).Records(t.Context(), "a", "7", 1, c.from, func(o api.OutputEvent) error {
 			got += fmt.Sprintf("%s %s ", o.Stream, o.Bytes())
 			return nil
 		})
@@ -63,7 +63,7 @@ func TestRecords(t *testing.T) {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, c.want)
 		}
 	}
-	if err := connect(t, serving("one")).Records(t.Context(), "a", "7", 1, 0, func(api.OutputEvent) error { return http.ErrBodyNotAllowed }); err != http.ErrBodyNotAllowed {
+	if _, err := connect(t, serving("one")).Records(t.Context(), "a", "7", 1, 0, func(api.OutputEvent) error { return http.ErrBodyNotAllowed }); err != http.ErrBodyNotAllowed {
 		t.Errorf("%v, want the callback's error", err)
 	}
 }

@@ -67,6 +67,9 @@ func (t *Text) written() int64 { return t.end.text[t.stream] }
 // Size returns the total length.
 func (t *Text) Size() int64 { return t.written() + int64(len(t.why)) }
 
+// Truncated reports whether the attempt has ended, and some of its output was dropped.
+func (t *Text) Truncated() bool { return t.end.truncated }
+
 // Close closes the file.
 func (t *Text) Close() error { return t.file.Close() }
 
@@ -184,6 +187,8 @@ type index struct {
 type mark struct {
 	offset int64
 	text   [3]int64 // earlier bytes of each stream
+
+	truncated bool // only at the end: as in [End]
 }
 
 func (s *Spool) indexOf(a orrery.AttemptID) *index {
@@ -239,7 +244,7 @@ func (x *index) record(f *os.File, r *bufio.Reader, size int64) error {
 		if _, err := io.ReadFull(r, text); err != nil {
 			return err
 		}
-		x.ended, x.reason = true, string(text[min(1, n):])
+		x.ended, x.reason, x.end.truncated = true, string(text[min(1, n):]), n > 0 && text[0] != 0
 		return nil
 	}
 	if n <= r.Buffered() {
