@@ -910,6 +910,28 @@ export interface LoginStarted {
   url: string;
 }
 
+export interface MatchedLine {
+  /** its number in the whole output, from 1 */
+  line: number;
+  stream: "stdout" | "stderr";
+  at: string;
+  /** invalid UTF-8 is replaced */
+  data: string;
+  /** the original bytes in base64, if data contains replacements */
+  raw?: Array<number>;
+}
+
+export interface Matches {
+  /** the first lines that match: as many as limit, and up to 1 MiB */
+  lines: Array<MatchedLine>;
+  /** number of lines that match */
+  total: number;
+  /** of output that was searched */
+  bytes: number;
+  /** why not all of the output was searched */
+  missing?: string;
+}
+
 export interface Member {
   Name: string;
   Addr: string;

@@ -82,7 +82,7 @@ var embedded = sync.OnceValue(func() *site {
 })
 
 // lateSheets style nothing that the first script draws. They come with the second, so the first page does not wait for them.
-var lateSheets = []string{"pages/access.css", "pages/calendar.css", "pages/cluster.css", "pages/edit.css", "pages/job.css", "pages/jobs.css", "pages/rehearse.css"}
+var lateSheets = []string{"pages/access.css", "pages/calendar.css", "pages/cluster.css", "pages/edit.css", "pages/job.css", "pages/jobs.css", "pages/rehearse.css", "pages/search.css"}
 
 // adoptStyles ends the second script. Its parameter is a string of CSS, which the policy forbids in a style element.
 const adoptStyles = `const $sheet = new CSSStyleSheet();

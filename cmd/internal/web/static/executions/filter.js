@@ -74,7 +74,7 @@ export function filterOf(query) {
  * clear removes all filters.
  * @param {Page} page
  */
-export const clear = (page) => page.setQuery(Object.fromEntries([...rare, "when", "state"].map((name) => [name, null])), { push: true });
+export const clear = (page) => page.setQuery(Object.fromEntries([...rare, "when", "state", "grep"].map((name) => [name, null])), { push: true });
 
 /**
  * pastFilter is the bar above the list.
@@ -87,6 +87,7 @@ export function pastFilter(page, query) {
   return [
     presets(page, query, "When", "when", periods.map(([value, words]) => [words, value])),
     presets(page, query, "State", "state", states),
+    h("input", { type: "search", value: query.get("grep") ?? "", placeholder: "Search their output", "aria-label": "Search their output", maxlength: 200, spellcheck: "false", onchange: (/** @type {Event} */ event) => page.setQuery({ grep: given(event) }, { push: true }) }),
     h("details", { open: rare.some((name) => query.get(name)) },
       h("summary", null, "More filters"),
       h("div", { class: "bar" },

@@ -7,6 +7,7 @@ import { cutNote } from "../executions/cut.js";
 import { clear, filterOf, pastFilter, periodOf, states } from "../executions/filter.js";
 import { byJob, feed, isLive } from "../executions/list.js";
 import { chosenValues, origin } from "../executions/origin.js";
+import { search } from "../executions/search.js";
 import { panel } from "../panel.js";
 import { action, badge, empty, executionAddress, isBad, jobAddress, lasting, reasonText, time } from "../parts.js";
 import { plural, span, when } from "../time.js";
@@ -24,6 +25,8 @@ export function open(page) {
   page.title("Executions");
   const all = feed();
   const bar = h("div", { class: "executions-filter" });
+  const matches = h("div");
+  let searching = new AbortController();
   let query = page.query;
   let rows = rowsAtOnce;
   let allJobs = false;
@@ -100,14 +103,25 @@ export function open(page) {
     } });
   }
 
-  show(bar, pastFilter(page, query));
+  /** drawQuery shows the filters and, in place of the list, the search that they ask for. */
+  function drawQuery() {
+    const text = query.get("grep");
+    searching.abort();
+    searching = new AbortController();
+    show(bar, pastFilter(page, query));
+    show(matches, text && search(text, filterOf(query), searching.signal));
+    list.node.hidden = Boolean(text);
+  }
+
+  page.signal.addEventListener("abort", () => searching.abort());
+  drawQuery();
   return {
-    node: h("div", { class: "executions" }, bar, list.node),
+    node: h("div", { class: "executions" }, bar, matches, list.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
       query = now;
       rows = rowsAtOnce;
       drawn = new Set();
-      show(bar, pastFilter(page, query));
+      drawQuery();
       list.refresh();
     },
   };

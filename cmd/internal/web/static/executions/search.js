@@ -1,0 +1,124 @@
+// Searches the output of the executions that a filter selects, newest first. Their members do the work, one attempt a request.
+
+import { jobPath, request } from "../api.js";
+import { h, show } from "../dom.js";
+import { mistakes } from "../form.js";
+import { team } from "../navigation.js";
+import { plain } from "../output/ansi.js";
+import { badge, executionAddress, jobAddress, time } from "../parts.js";
+import { plural, when } from "../time.js";
+
+/** @typedef {import("../../api").Execution} Execution */
+
+/** A search stops after so many executions, or so many with matches, until it is continued. */
+const mostSearched = 1000, mostFound = 100;
+
+/** atOnce leaves the browser connections for the rest of the page. */
+const atOnce = 4;
+
+/**
+ * search starts a search, and returns its view.
+ * @param {string} text case is ignored
+ * @param {Record<string, string | null>} filter
+ * @param {AbortSignal} signal ends it
+ */
+export function search(text, filter, signal) {
+  const grep = text.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&");
+  const title = h("h1"), warnings = h("div"), found = h("ul", { class: "rows" });
+  const button = h("button", { class: "small", onclick: () => (running ? running.abort() : run()) });
+  /** @type {Execution[]} listed, and not searched yet */
+  const waiting = [];
+  /** @type {string[]} */
+  const gaps = [];
+  /** @type {string | null} where the list continues; null: it has ended */
+  let before = "";
+  /** @type {AbortController | null} */
+  let running = null;
+  let searched = 0, hits = 0, reached = "", completeSince = "", problem = "";
+
+  function draw() {
+    const more = before !== null || waiting.length > 0;
+    show(title, `${running ? "Searching: found" : "Found"} in ${hits} of ${more ? "the latest " : ""}${plural(searched, "execution")}${more && reached ? `, back to ${when(new Date(reached))}` : ""}`);
+    show(button, running ? "Stop" : "Search older ones");
+    button.hidden = !running && !more;
+    show(warnings, mistakes(problem ? [problem] : []), mistakes([
+      ...completeSince && (!more || Date.parse(reached) < Date.parse(completeSince)) ? [`The history is complete only since ${when(new Date(completeSince))}.`] : [],
+      ...gaps.slice(0, 5), ...gaps.length > 5 ? [`The output of ${plural(gaps.length - 5, "more attempt")} is incomplete too.`] : [],
+    ], "odd"));
+  }
+
+  async function run() {
+    const stop = (running = new AbortController()).signal;
+    const until = [searched + mostSearched, hits + mostFound];
+    problem = "";
+    try {
+      while (searched < until[0] && hits < until[1] && (waiting.length > 0 || before !== null)) {
+        draw();
+        if (waiting.length === 0) await list(stop);
+        for (const { x, attempts } of await Promise.all(waiting.slice(0, atOnce).map((x) => searchPart(x, stop)))) add(x, attempts);
+      }
+    } catch (error) {
+      if (!stop.aborted) problem = /** @type {Error} */ (error).message;
+    }
+    running = null;
+    draw();
+  }
+
+  /** @param {AbortSignal} stop */
+  async function list(stop) {
+    const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, scope: team(), skipped: "false", limit: 200, before, output_size_limit: 1 }, signal: stop });
+    waiting.push(...data);
+    before = headers.get("X-Orrery-More");
+    completeSince = headers.get("X-Orrery-Complete-Since") ?? "";
+  }
+
+  /**
+   * @param {Execution} x
+   * @param {AbortSignal} stop
+   */
+  async function searchPart(x, stop) {
+    const attempts = [];
+    for (const { n } of x.attempts ?? []) {
+      /** @type {import("../../api").Matches} */
+      const matches = await request("GET", jobPath(x.job_name, `/executions/${x.id}/output/matches`), { query: { grep, ignore_case: true, attempt: n, limit: 3 }, signal: stop })
+        .then(({ data }) => data, (error) => {
+          if (!["not_found", "unavailable"].includes(error.code)) throw error;
+          return { lines: [], total: 0, missing: error.message };
+        });
+      attempts.push({ n, ...matches });
+    }
+    return { x, attempts };
+  }
+
+  /**
+   * @param {Execution} x the first that waits
+   * @param {Awaited<ReturnType<typeof searchPart>>["attempts"]} attempts
+   */
+  function add(x, attempts) {
+    waiting.shift();
+    [searched, reached] = [searched + 1, x.created_at];
+    if (attempts.some(({ total }) => total)) hits++;
+    for (const { n, lines, total, missing } of attempts) {
+      if (missing) gaps.push(`${x.job_name} ${x.id}: ${missing}`);
+      const address = `${executionAddress(x.job_name, x.id)}?attempt=${n}`;
+      if (total) found.append(h("li", null,
+        h("a", { href: address, "aria-label": `Execution ${x.id} of ${x.job_name}` }, time(x.created_at)), h("a", { href: jobAddress(x.job_name) }, x.job_name), badge(x.state),
+        h("span", { class: "soft" }, x.attempt > 1 && `attempt ${n}, `, plural(total, "line")),
+        lines.map(({ line, data }) => h("a", { class: "mono", href: `${address}&line=${line}` }, h("span", { class: "soft" }, `${line} `), excerpt(plain(data), grep)))));
+    }
+  }
+
+  signal.addEventListener("abort", () => running?.abort());
+  run();
+  return h("div", { class: "output-search" }, h("header", null, title, button), warnings, found);
+}
+
+/**
+ * excerpt returns the part of a line around its first match.
+ * @param {string} line
+ * @param {string} pattern
+ */
+function excerpt(line, pattern) {
+  const match = new RegExp(pattern, "iu").exec(line), from = match?.index ?? 0, to = from + (match?.[0].length ?? 0);
+  return [from > 80 && "…", line.slice(Math.max(0, from - 80), from), h("mark", null, line.slice(from, to)), line.slice(to, to + 160), line.length > to + 160 && "…"];
+}
