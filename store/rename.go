@@ -135,7 +135,7 @@ func renameNeed(definition *orrerypb.Job, parsed orrery.Job, from, to string) {
 // renameInRuns puts the new name of a job into its executions, and into the trees and backfills that it is part of.
 // Executions that it has left in another scope keep theirs, unless the author may write there.
 func (c *transaction) renameInRuns(j *job, from string) {
-	for _, id := range slices.Concat(openIDs(c.t, j.Uid), pastIDs(c.t, j.Uid)) {
+	for _, id := range slices.Concat(openIDs(c.t, j.Uid), keptIDs(c.t, j.Uid)) {
 		if x := c.execution(id); c.mayWrite(x.Scope) {
 			x.JobName = j.Name
 			c.save(x)

@@ -126,3 +126,15 @@ func TestAJobRemembersItsFirstAndItsLatestNames(t *testing.T) {
 		t.Error(j.FormerNames)
 	}
 }
+
+func TestARenameReachesFailuresThatAreSetAside(t *testing.T) {
+	s := scripted(t, "put old", "run old", "work 1 fail", "run old", "work 2 fail")
+	for id := 3; !s.record(1).Aside; id++ {
+		s.do(t, "run old")
+		s.run(fmt.Sprint("work ", id, " ok"))
+	}
+	begins(t, s.rename(t, nil, "old", "new"), "done")
+	if name := s.record(1).JobName; name != "new" {
+		t.Errorf("the failure is one of %q", name)
+	}
+}

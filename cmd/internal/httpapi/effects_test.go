@@ -199,6 +199,9 @@ func (e *effects) firstEffect() string {
 				return fmt.Sprintf("%s %s %s (%d) has changed %s from %q to %q", r.method, r.path, r.body, answer.Code, name, was, is)
 			}
 		}
+		if path, to, renames := strings.Cut(r.path, "/rename?to="); renames && answer.Code == http.StatusOK { // the others need its name
+			e.a.ask("POST", "/v1/jobs/"+to+"/rename?to="+strings.TrimPrefix(path, "/v1/jobs/"), "", bearer(e.key)).want(200, "")
+		}
 		before = after
 	}
 	return ""
