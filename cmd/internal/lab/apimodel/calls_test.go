@@ -33,7 +33,7 @@ var definitions = rapid.Custom(func(t *rapid.T) definition {
 	def := definition{
 		Command: rapid.SampledFrom([]string{"true", "false", "hang", "hang"}).Draw(t, "command"),
 		Overlap: rapid.SampledFrom([]string{"allow", "skip", "queue", "replace"}).Draw(t, "overlap"),
-		History: rapid.SampledFrom([]int{20, 1, 2}).Draw(t, "history"),
+		History: rapid.SampledFrom([]int{defaultHistory, 1, 2, 20}).Draw(t, "history"),
 		Secret:  rapid.SampledFrom([]string{"", "", "", "s"}).Draw(t, "secret"),
 	}
 	parents := rapid.SampledFrom([]int{0, 0, 0, 0, 1, 1, 2}).Draw(t, "number of parents")
@@ -167,6 +167,9 @@ func (d definition) body(name string) map[string]any {
 	job := map[string]any{
 		"name": name, "schedule": "@manually", "executor": "shell", "executor_config": map[string]any{"command": d.Command},
 		"overlap": d.Overlap, "history": d.History, "ephemeral": d.Ephemeral, "disabled": d.Disabled,
+	}
+	if d.History == defaultHistory {
+		delete(job, "history")
 	}
 	if d.Secret != "" {
 		job["executor_config"].(map[string]any)["env"] = "X=secret://" + d.Secret

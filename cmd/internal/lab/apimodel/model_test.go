@@ -491,6 +491,9 @@ func matches(n need, x *execution) bool {
 	return n.On == "always" || n.On == "success" && x.state == "succeeded" || n.On == "failure" && x.state == "failed"
 }
 
+// defaultHistory stands for a job that sets none. No sequence has that many runs, so none is kept by age.
+const defaultHistory = 100
+
 // kept returns the executions in a job's history, latest first: all open ones, the latest finished ones and the
 // latest failure, plus as many skips, but at most twenty.
 func (j *job) kept() (all []*execution) {

@@ -63,7 +63,7 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 	}{
 		"a holiday": {now: "08 12:00", next: "10 08:00", due: "2027-05-06 08:00", want: "It was not due at 2027-05-06 08:00:00Z because " + ascension},
 		"asked on the holiday": {now: "06 12:00", next: "07 08:00",
-			want: "It was due at 2027-05-03 08:00:00Z, but that execution is no longer in the history. It is not due today: " + ascension + "\nThe default is history: 20."},
+			want: "It was due at 2027-05-03 08:00:00Z, but that execution is no longer in the history. It is not due today: " + ascension + "\nThe default is history: 100."},
 		"will be paused": {now: "08 12:00", next: "10 08:00", due: "2027-05-10 08:00", want: "It is due at 2027-05-10 08:00:00Z, in 44h0m0s." + covered},
 		"is paused":      {now: "10 08:30", next: "10 08:00", want: "It was due at 2027-05-10 08:00:00Z, and has not run because the job is paused." + covered},
 		"moved": {record: ran("07 08:00", &orrerypb.ExecutionRecord{DueNs: at("07 08:00"), CreatedNs: at("07 08:00"), Date: date(7)}),
