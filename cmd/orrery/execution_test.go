@@ -67,7 +67,7 @@ func TestListingExecutionsForASpreadsheet(t *testing.T) {
 	if code != exitOK || stdout != want || !strings.Contains(stderr, "complete only since 2027-03-02 08:00:00Z") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if want := "from=2027-03-01T00%3A00%3A00Z&limit=1000&param%5Bcustomer%5D=42&skipped=false&to=2027-03-31T22%3A00%3A00Z"; asked != want {
+	if want := "consistent=&from=2027-03-01T00%3A00%3A00Z&limit=1000&param%5Bcustomer%5D=42&skipped=false&to=2027-03-31T22%3A00%3A00Z"; asked != want {
 		t.Errorf("it asked for %s, want %s", asked, want)
 	}
 	for args, said := range map[string]string{

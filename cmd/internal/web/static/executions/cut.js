@@ -16,4 +16,4 @@ export const completeSince = (headers) => instant(headers.get("X-Orrery-Complete
  * @param {string | undefined} oldest when the last one in the list was created
  */
 export const cutNote = (since, more, oldest) => since && (!more || Date.parse(oldest ?? "") < since.getTime())
-  && h("p", { class: "soft cut", role: "note" }, `The history is complete only since ${when(since)}: some earlier executions are no longer kept.`);
+  && h("p", { class: "soft gaps", role: "note" }, `The history is complete only since ${when(since)}: some earlier executions are no longer kept.`);

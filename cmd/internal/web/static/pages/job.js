@@ -62,7 +62,7 @@ export function open(page) {
       const { since } = summary; // of the runs before it, mostly failures are kept
       const runs = runsOf(summary.runs.filter((x) => !since || Date.parse(x.created_at) >= since.getTime())).slice(0, 20);
       lastRuns.hidden = runs.length < charted;
-      show(chartBody, !lastRuns.hidden && [chart(runs, name), since && runs.length < 20 && h("p", { class: "soft" }, "Earlier runs are not counted: some are no longer kept.")]);
+      show(chartBody, !lastRuns.hidden && [chart(runs, name), since && runs.length < 20 && h("p", { class: "soft gaps" }, "Earlier runs are not counted: some are no longer kept.")]);
       return head(summary, () => top.refresh());
     },
   });
