@@ -41,6 +41,7 @@ type Dispatcher struct {
 	ledAt        time.Duration // by Boot; when it began
 	config       orrery.ClusterConfig
 	catalog      *store.Catalog // for the pauses of members
+	archives     bool           // members send output to the archive
 	oldLeasesEnd time.Duration  // by Boot; leases from earlier leaders have expired then
 
 	ticks       uint64 // number of the current tick
@@ -192,6 +193,7 @@ func (d *Dispatcher) Receive(msg any) {
 	case JobRead:
 		d.jobRead(m)
 	case Happened:
+		d.archives = m.Archives
 		d.happened(m.Events)
 	case FireDue:
 		d.fireDue(m)
@@ -272,6 +274,7 @@ func (d *Dispatcher) lead(m LeadershipGained) {
 	d.phase, d.term, d.ledAt = dispatcherTakingOver, m.Term, d.env.Boot()
 	d.fitness = fitness{tickedAt: d.ledAt, reachedAt: d.ledAt, fitAt: d.ledAt}
 	d.config, d.version, d.dropped = m.Config.WithDefaults(), m.Version, m.Report.GetDropped()
+	d.archives = m.Archives
 	d.clock, d.clockSet, d.lastAt = newLeaderClock(d.env, m), m.ClockSet, m.LastAt
 	if m.Silence > d.config.LostAfter {
 		d.oldLeasesEnd = m.Boot + m.Silence

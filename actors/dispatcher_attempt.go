@@ -387,6 +387,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		StartByNs:      d.startBy(a, m),
 		Confinement:    wire.FromConfinement(d.catalog.Confinement(a.job).On(m.candidate())),
 		Legacy:         a.job.Legacy,
+		ArchivesOutput: d.archives && a.job.History != orrery.NoHistory,
 	}
 	if m.knowsParams { // 1.0.0 does not know Legacy; older members read the options as they were meant
 		run = wire.TranslateLegacy(run)

@@ -31,6 +31,7 @@ type LeadershipGained struct {
 
 	Lined, Watches bool // executions are in line for resources; there are watches. See [store.State.Pending]
 	Holds          bool // see [store.State.HasHolds]
+	Archives       bool // the cluster has an archive
 
 	// Report has the [store.State.DroppedWrites] for the command that raises the version; nil: there are none. A list here
 	// would keep programs from comparing two messages.
@@ -74,6 +75,8 @@ type (
 type Happened struct {
 	Index  uint64
 	Events []*orrerypb.Event
+
+	Archives bool // the cluster has an archive after the entry
 }
 
 // CatalogChanged gives the leader's Scheduler and Dispatcher the calendars and pauses. The Store sends it

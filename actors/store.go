@@ -228,7 +228,7 @@ func (s *Store) publish(index uint64, events []*orrerypb.Event) {
 			}
 		}
 		if concerned != nil {
-			s.env.Send(Address{Actor: name}, Happened{Index: index, Events: concerned})
+			s.env.Send(Address{Actor: name}, Happened{Index: index, Events: concerned, Archives: s.state.Meta().GetArchive().GetLocation() != nil})
 		}
 	}
 }
@@ -265,7 +265,7 @@ func (s *Store) activate(names []string) {
 		Version:  meta.GetVersion(),
 	}
 	gained.Lined, gained.Watches = s.state.Pending()
-	gained.Holds = s.state.HasHolds()
+	gained.Holds, gained.Archives = s.state.HasHolds(), meta.GetArchive().GetLocation() != nil
 	if dropped := s.state.DroppedWrites(); len(dropped) > 0 {
 		gained.Report = &orrerypb.RaiseVersion{Dropped: dropped}
 	}

@@ -208,6 +208,9 @@
 # how long job output is kept on this member
 #spool-max-age: 168h
 
+# how often the output of a running job is sent to the archive
+#spool-send-every: 1m
+
 # maximum size of the recording of this member's latest decisions, for sim replay; 0 disables it
 #recording: 67108864
 

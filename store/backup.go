@@ -60,6 +60,27 @@ type Replaced struct {
 // below 2^53, the largest exact integer in many JSON parsers.
 const restoreGap = 1 << 36
 
+// RestoresBefore returns how many restores have raised the ids up to that of an execution.
+func RestoresBefore(execution uint64) uint64 { return execution / restoreGap }
+
+// SkipIDs changes a state that was read from a backup, if a state with more restores has reached an execution's id. Once
+// it is restored, it issues no id of any kind that the other has issued, even if that came from the same backup.
+func (s *State) SkipIDs(execution uint64) {
+	if RestoresBefore(execution) <= RestoresBefore(s.meta.LastExecution) {
+		return
+	}
+	m := protobuf.CloneOf(s.meta)
+	counters := []*uint64{&m.LastUid, &m.LastExecution, &m.LastFence, &m.LastNotification, &m.LastAudit}
+	if m.Archive != nil {
+		counters = append(counters, &m.Archive.LastRow)
+	}
+	for _, last := range counters {
+		*last = max(*last, execution)
+	}
+	s.meta = m
+	s.kv.update(func(t *tx) { t.put(metaKey, encode(m)) })
+}
+
 // ReadCounters reads the counters from a complete snapshot. Its errors are those of
 // [State.Restore].
 func ReadCounters(from io.Reader) (Counters, error) {

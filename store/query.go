@@ -108,6 +108,9 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 			r.Quotas, r.Full = q.quotas(at), q.fullTables()
 		}
 		r.Scoped, r.Archive = q.s.catalog.Scoped(), proto.CloneOf(q.s.meta.Archive)
+		if r.Archive.GetLocation() != nil {
+			r.LastExecution = q.s.meta.LastExecution
+		}
 		r.Paused, r.WritesPaused, r.Config = q.s.Paused(), q.s.WritesPaused(), wire.FromConfig(q.s.Config())
 		r.Version, r.Revision, r.Notifications = q.s.meta.Version, q.s.meta.Revision, uint64(q.s.kv.count(noteSpace))
 		return nil

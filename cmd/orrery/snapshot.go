@@ -94,14 +94,22 @@ type snapshotInfo struct {
 
 func snapshotInspectCommand() *cobra.Command {
 	var s outputFlags
+	var source snapshotSource
 	cmd := &cobra.Command{
 		Use:   "inspect FILE",
 		Short: "Check a snapshot and show what it contains",
+		Long:  "Check a snapshot and show what it contains. It needs no cluster.\n\n" + fromArchiveHelp,
 		Args:  checkArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, files []string) error {
-			return show(cmd, s, func(context.Context) (snapshotInfo, error) { return inspectSnapshot(files[0]) }, snapshotTable)
+			path, remove, err := source.fetch(cmd, files[0], false)
+			if err != nil {
+				return err
+			}
+			defer remove()
+			return show(cmd, s, func(context.Context) (snapshotInfo, error) { return inspectSnapshot(path) }, snapshotTable)
 		},
 	}
+	source.addFlags(cmd)
 	s.addFlags(cmd, false)
 	return cmd
 }
@@ -163,6 +171,7 @@ func isText(begin []byte) bool {
 
 func snapshotRestoreCommand() *cobra.Command {
 	var force, runMissed bool
+	var source snapshotSource
 	cmd := withClient(&cobra.Command{
 		Use:   "restore FILE",
 		Short: "Replace the cluster's state with a snapshot",
@@ -171,10 +180,14 @@ func snapshotRestoreCommand() *cobra.Command {
 			"cluster or the snapshot is paused, the cluster stays paused. FILE can be - for stdin.\n\n" +
 			"Due times since the snapshot, and executions that were running or waiting in it, may already have run.\n" +
 			"They are listed and skipped; --run-missed handles them by each job's misfire and on_lost policies\n" +
-			"instead. Without --force the command only prints that list.",
+			"instead. Without --force the command only prints that list.\n\n" + fromArchiveHelp,
 		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error {
-		path := files[0]
+		path, remove, err := source.fetch(cmd, files[0], true)
+		if err != nil {
+			return err
+		}
+		defer remove()
 		if path == "-" { // it is read several times
 			copied, err := copyToTemp(cmd.InOrStdin())
 			if err != nil {
@@ -211,8 +224,12 @@ func snapshotRestoreCommand() *cobra.Command {
 			return err
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "restored %d jobs and %d executions\n", info.Jobs, info.Executions)
+		if strings.Contains(files[0], "://") {
+			fmt.Fprintln(cmd.ErrOrStderr(), "a restore does not set the archive: for a new cluster to read and continue it, run orrery archive set")
+		}
 		return nil
 	})
+	source.addFlags(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "really replace the cluster's state")
 	cmd.Flags().BoolVar(&runMissed, "run-missed", false, "run the work that was due or unfinished since the snapshot")
 	return cmd

@@ -67,6 +67,13 @@ groups:
           summary: "{{ $labels.instance }} cannot write to its data-dir"
           description: "`orrery status` shows why. Job output is being lost, and a server drops out of the quorum once its log cannot grow. Free some space, or restart the agent if its data-dir was deleted."
 
+      - alert: OrreryOutputNotArchived
+        expr: orrery_output_waiting_seconds > 900 or increase(orrery_output_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The job output of {{ $labels.instance }} does not reach the archive"
+          description: Its log has the cause. Output waits on the member until spool-max-bytes or spool-max-age removes it.
+
       - alert: OrreryCertificateEnds
         expr: orrery_certificate_end_timestamp_seconds - time() < 30 * 86400
         for: 5m

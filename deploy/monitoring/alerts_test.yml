@@ -296,6 +296,13 @@ tests:
       - {series: 'orrery_disk_unwritable{job="orrery", instance="s1:8080"}', values: '1 1 1 0x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryCannotWrite", alertstate="firing"}', exp_samples: []}
+  # output waits for the archive for ten minutes, and for twenty
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_output_waiting_seconds{job="orrery", instance="w1:8080"}', values: '0+60x30'}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryOutputNotArchived", alertstate="firing"}', exp_samples: []}
+      - {eval_time: 20m, expr: 'ALERTS{alertname="OrreryOutputNotArchived", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryOutputNotArchived", alertstate="firing", severity="warning", job="orrery", instance="w1:8080"}', value: 1}]}
   # a certificate expires in 20 days
   - interval: 1m
     input_series:

@@ -12663,17 +12663,18 @@ type RunAttempt struct {
 	Restartable    bool                   `protobuf:"varint,16,opt,name=restartable,proto3" json:"restartable,omitempty"` // a second start could happen elsewhere: the lease ends it
 	// Sealed values of the secrets that the job refers to, by name. One that is not set is
 	// missing; one that is set, but not for this job, is empty.
-	Secrets       map[string][]byte `protobuf:"bytes,17,rep,name=secrets,proto3" json:"secrets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Traceparent   string            `protobuf:"bytes,18,opt,name=traceparent,proto3" json:"traceparent,omitempty"`                 // its position in a trace, as in the W3C header; "": tracing is off
-	StartByNs     int64             `protobuf:"varint,19,opt,name=start_by_ns,json=startByNs,proto3" json:"start_by_ns,omitempty"` // deadline for the start, by the member's boot-time clock; 0: none
-	Cluster       string            `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`                         // id of the cluster, to distinguish its attempts from those of others; "": sent by an older leader
-	Date          int32             `protobuf:"varint,21,opt,name=date,proto3" json:"date,omitempty"`                              // that the run is for
-	Params        *Values           `protobuf:"bytes,27,opt,name=params,proto3" json:"params,omitempty"`
-	Confinement   *Confinement      `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"` // by the current definition of its scope; absent: none
-	Legacy        bool              `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"`          // of the job: see orrery.Job.Legacy
-	HandOver      *HandOver         `protobuf:"bytes,90,opt,name=hand_over,json=handOver,proto3" json:"hand_over,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Secrets        map[string][]byte `protobuf:"bytes,17,rep,name=secrets,proto3" json:"secrets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Traceparent    string            `protobuf:"bytes,18,opt,name=traceparent,proto3" json:"traceparent,omitempty"`                 // its position in a trace, as in the W3C header; "": tracing is off
+	StartByNs      int64             `protobuf:"varint,19,opt,name=start_by_ns,json=startByNs,proto3" json:"start_by_ns,omitempty"` // deadline for the start, by the member's boot-time clock; 0: none
+	Cluster        string            `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`                         // id of the cluster, to distinguish its attempts from those of others; "": sent by an older leader
+	Date           int32             `protobuf:"varint,21,opt,name=date,proto3" json:"date,omitempty"`                              // that the run is for
+	Params         *Values           `protobuf:"bytes,27,opt,name=params,proto3" json:"params,omitempty"`
+	Confinement    *Confinement      `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"` // by the current definition of its scope; absent: none
+	Legacy         bool              `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"`          // of the job: see orrery.Job.Legacy
+	HandOver       *HandOver         `protobuf:"bytes,90,opt,name=hand_over,json=handOver,proto3" json:"hand_over,omitempty"`
+	ArchivesOutput bool              `protobuf:"varint,190,opt,name=archives_output,json=archivesOutput,proto3" json:"archives_output,omitempty"` // the cluster has an archive, and the job keeps history
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RunAttempt) Reset() {
@@ -12879,6 +12880,13 @@ func (x *RunAttempt) GetHandOver() *HandOver {
 		return x.HandOver
 	}
 	return nil
+}
+
+func (x *RunAttempt) GetArchivesOutput() bool {
+	if x != nil {
+		return x.ArchivesOutput
+	}
+	return false
 }
 
 // Confinement mirrors orrery.Confinement.
@@ -17339,6 +17347,7 @@ type Response struct {
 	Archive         *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                                           // with status and list_archive_rows; absent: there never was one
 	ArchiveRows     []*ArchiveRow          `protobuf:"bytes,171,rep,name=archive_rows,json=archiveRows,proto3" json:"archive_rows,omitempty"`                // list_archive_rows, the latest first; more is the next value of before
 	CompleteSinceNs int64                  `protobuf:"varint,150,opt,name=complete_since_ns,json=completeSinceNs,proto3" json:"complete_since_ns,omitempty"` // executions: matching ones that were created before this may have left the history; 0: none has
+	LastExecution   uint64                 `protobuf:"varint,190,opt,name=last_execution,json=lastExecution,proto3" json:"last_execution,omitempty"`         // with status, while there is an archive: the highest id so far
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -17621,6 +17630,13 @@ func (x *Response) GetArchiveRows() []*ArchiveRow {
 func (x *Response) GetCompleteSinceNs() int64 {
 	if x != nil {
 		return x.CompleteSinceNs
+	}
+	return 0
+}
+
+func (x *Response) GetLastExecution() uint64 {
+	if x != nil {
+		return x.LastExecution
 	}
 	return 0
 }
@@ -20803,7 +20819,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x17\n" +
-	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\"\xf6\b\n" +
+	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\"\xa0\t\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -20834,7 +20850,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06params\x18\x1b \x01(\v2\x11.orrery.v1.ValuesR\x06params\x128\n" +
 	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x12\x16\n" +
 	"\x06legacy\x18_ \x01(\bR\x06legacy\x120\n" +
-	"\thand_over\x18Z \x01(\v2\x13.orrery.v1.HandOverR\bhandOver\x1aA\n" +
+	"\thand_over\x18Z \x01(\v2\x13.orrery.v1.HandOverR\bhandOver\x12(\n" +
+	"\x0farchives_output\x18\xbe\x01 \x01(\bR\x0earchivesOutput\x1aA\n" +
 	"\x13ExecutorConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
@@ -21246,7 +21263,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xc4\v\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xec\v\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -21288,7 +21305,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04full\x18o \x03(\v2\x0f.orrery.v1.FillR\x04full\x122\n" +
 	"\aarchive\x18\xaa\x01 \x01(\v2\x17.orrery.v1.ArchiveStateR\aarchive\x129\n" +
 	"\farchive_rows\x18\xab\x01 \x03(\v2\x15.orrery.v1.ArchiveRowR\varchiveRows\x12+\n" +
-	"\x11complete_since_ns\x18\x96\x01 \x01(\x03R\x0fcompleteSinceNs\"\x9e\x01\n" +
+	"\x11complete_since_ns\x18\x96\x01 \x01(\x03R\x0fcompleteSinceNs\x12&\n" +
+	"\x0elast_execution\x18\xbe\x01 \x01(\x04R\rlastExecution\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +

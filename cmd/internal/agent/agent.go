@@ -153,9 +153,12 @@ func (m *member) stop() {
 	m.handOver()
 	switch m.cfg.Stop {
 	case "wait":
+		began := time.Now()
 		m.await("attempts to end", m.cfg.StopTimeout, func() bool { return m.executor.Count() == 0 })
+		m.awaitOutput(m.cfg.StopTimeout - time.Since(began))
 	case "end":
 		m.endAttempts()
+		m.awaitOutput(lastOutputTimeout)
 	}
 }
 

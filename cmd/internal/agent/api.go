@@ -83,6 +83,7 @@ func (m *member) apiOptions(tokens []auth.Token, out error) httpapi.Options {
 		Vouching: httpapi.Vouching{Identity: m.cfg.ProxyIdentity, Claims: login.Config{GroupsClaim: m.cfg.OIDCGroups, Domain: m.cfg.OIDCDomain}},
 		MaxBody:  int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
 		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.withAudit(m.logger("api")), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
+		ArchivedOutput: m.outputs.reader.Open,
 	}
 }
 

@@ -83,10 +83,11 @@ func (b backend) Standing() gateway.Standing {
 	if s.Leader, s.Since = b.leader.current(); s.Leader == "" {
 		s.Waits = b.noLeaderReason()
 	}
-	s.Bugs = b.observer.Bugs()
+	s.Bugs, s.Unsent = b.observer.Bugs(), b.outputs.unsent()
 	if s.Leader == b.name {
 		s.TooOld, s.Reports, s.Unwatched = b.versions.outdated(), b.observer.Reports(), b.observer.Unwatched()
 		s.Undelivered = b.notifier.Undelivered
+		s.SnapshotError, s.SnapshotFailing = b.snapshots.failure()
 	}
 	if soon := b.expiringCertificates(); len(soon) > 0 {
 		s.Certificate = soon[0].String()

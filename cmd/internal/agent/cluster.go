@@ -117,5 +117,6 @@ func (m *member) leaveFormerCluster(next string) {
 		"attempts", m.executor.Count(), "was", m.file.get().Cluster, "is", next)
 	m.endAttempts()
 	m.executor.ForgetEnded()
+	m.discardOutput()
 	m.setCluster(next)
 }

@@ -84,15 +84,15 @@ func (m *member) announceDrain() {
 }
 
 // mayLeave reports whether a leaving member can stop waiting for its attempts: its leader knows
-// that it drains and has all results, or `stop` allows it.
+// that it drains and has all results, and the archive has their output; or `stop` allows it.
 func (m *member) mayLeave() bool {
 	m.mu.Lock()
-	now, since := m.leaveNow, time.Since(m.leaving)
+	now, asked, since := m.leaveNow, m.leaving, time.Since(m.leaving)
 	m.mu.Unlock()
 	if now || m.cfg.Stop == "end" || m.cfg.Stop == "wait" && since > m.cfg.StopTimeout {
 		return true
 	}
-	return leaveProgress{since, m.leader.get(), m.drained.Load(), m.executor.Count(), m.executor.Held()}.done()
+	return leaveProgress{since, m.leader.get(), m.drained.Load(), m.executor.Count(), m.executor.Held()}.done() && m.mayLeaveOutput(asked)
 }
 
 // leaveProgress is the state of a leaving member.
@@ -113,6 +113,7 @@ func (m *member) leave() {
 	m.log.Info("leaving the cluster")
 	m.drain()
 	m.endAttempts()
+	m.awaitOutput(lastOutputTimeout)
 	m.handOver()
 	m.gossip.Leave()
 	if m.raft != nil && !m.isOnlyServer() {

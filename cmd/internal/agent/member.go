@@ -77,6 +77,8 @@ type member struct {
 	archive   *archive.Port // servers only
 	telemetry *telemetry.Telemetry
 	executor  *executor.Client
+	outputs   outputs
+	snapshots dailySnapshots
 	sources   *watch.Sources
 	found     []actors.ProcessFound
 	former    []uint64 // see executor.Client.Former
@@ -114,6 +116,7 @@ func newMember(o Options) *member {
 	}
 	m.leader.since = time.Now()
 	m.serverSeen = time.Now()
+	m.snapshots.wake = make(chan struct{}, 1)
 	m.current.Store(&o.Config)
 	m.hashes = hashFiles(o.Config)
 	return m
@@ -122,7 +125,7 @@ func newMember(o Options) *member {
 // open opens all parts. After an error, close closes those already open.
 func (m *member) open(ctx context.Context) error {
 	for _, part := range []func(context.Context) error{
-		m.openDisk, m.openName, m.openTrust, m.openAddress, m.openHost, m.openGossip, m.openTransport, m.openServer, m.openExecutor, m.openSources, m.openAPI,
+		m.openDisk, m.openName, m.openTrust, m.openAddress, m.openHost, m.openGossip, m.openTransport, m.openServer, m.openExecutor, m.openOutputs, m.openSources, m.openAPI,
 	} {
 		if err := part(ctx); err != nil {
 			return err
@@ -301,7 +304,12 @@ func (m *member) openServer(context.Context) (err error) {
 	}
 	m.notifier = notify.New(m.notifyConfig(hooks))
 	m.onClose(func() error { m.notifier.Close(); return nil })
-	m.archive = archive.NewPort(m.opts.Network, func(w actors.ArchiveWritten) { m.host.Post(actors.ArchiverName, w) })
+	m.archive = archive.NewPort(m.opts.Network, func(w actors.ArchiveWritten) {
+		m.host.Post(actors.ArchiverName, w)
+		if w.Err == "" {
+			wake(m.snapshots.wake)
+		}
+	})
 	m.onClose(m.archive.Close)
 	return nil
 }
@@ -364,7 +372,7 @@ func (m *member) openExecutor(ctx context.Context) (err error) {
 func (m *member) executorConfig() executor.Config {
 	return executor.Config{
 		Dir: m.cfg.DataDir, Release: m.opts.Version, Incarnation: m.incarnation, Options: m.executorOptions(m.cfg),
-		Deliver: func(msg any) { m.host.Post(actors.ExecutorName, msg) },
+		Deliver: func(msg any) { m.outputs.observe(msg); m.host.Post(actors.ExecutorName, msg) },
 		Log:     m.logger("executor"),
 	}
 }
@@ -394,7 +402,7 @@ func (m *member) ports() actors.Ports {
 	info := m.gossip.Self()
 	p := actors.Ports{
 		Server:     m.cfg.Server,
-		Supervisor: latenessSupervisor{tracingSupervisor{m.executor, m}, m.observer.Metrics},
+		Supervisor: latenessSupervisor{tracingSupervisor{archivingSupervisor{m.executor, &m.outputs}, m}, m.observer.Metrics},
 		Membership: m.gossip,
 		Sources:    m.sources,
 		Executor: actors.ExecutorBoot{
@@ -437,9 +445,11 @@ func (m *member) start(ctx context.Context) error {
 	m.loops.Go(func() { m.reconcile(loops) })
 	m.loops.Go(func() { exitIfSuperseded(loops, m.rejection, m.fail) })
 	m.loops.Go(func() { m.watchDisk(loops) })
+	m.loops.Go(func() { m.outputs.sender.Run(loops) })
 	m.loops.Go(func() { warnNoLeader(loops, &m.leader, m.noLeaderReason, m.log) })
 	if m.raft != nil {
 		m.loops.Go(func() { m.configure(loops) })
+		m.loops.Go(func() { m.archiveSnapshots(loops) })
 	}
 	if m.file.get().FirstRelease {
 		m.loops.Go(func() { m.awaitUpgrade(loops) })

@@ -20,6 +20,7 @@ func (m *member) measure() {
 	metrics.Collect(m.measureMembers)
 	metrics.Collect(m.measureTransport)
 	metrics.Collect(m.measureDisk)
+	metrics.Collect(m.outputs.measure)
 	metrics.Collect(m.measureCertificates)
 	m.openTelemetry()
 	if m.raft == nil {

@@ -134,6 +134,10 @@ func (r *replica) fetch(ctx context.Context, from string) (io.ReadCloser, error)
 
 // serveMember handles an HTTP request of another member.
 func (m *member) serveMember(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == outputPath && m.raft != nil {
+		m.serveOutput(w, r)
+		return
+	}
 	if r.URL.Path != statePath || m.raft == nil {
 		m.api.Members().ServeHTTP(w, r)
 		return

@@ -73,6 +73,15 @@ type Health struct {
 	ClockAhead Duration `json:"clock_ahead,omitempty" doc:"how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance"`
 
 	Comparison *Comparison `json:"comparison,omitempty" doc:"what this server has found by comparing its state with the others; absent if nothing needs attention"`
+
+	Unsent *UnsentOutput `json:"unsent_output,omitempty" doc:"this member's output that is not in the archive; absent if none waits and none was dropped in the last day"`
+}
+
+// UnsentOutput is the output of a member that is not in the archive.
+type UnsentOutput struct {
+	Waiting int      `json:"waiting" doc:"number of attempts whose output waits to be sent"`
+	Waited  Duration `json:"waited" doc:"how long the oldest has waited"`
+	Dropped int      `json:"dropped" doc:"number of attempts whose output was dropped unsent since the agent started; 0 a day after the last"`
 }
 
 // Comparison is what a server has found by comparing its state with the others.

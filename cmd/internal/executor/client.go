@@ -15,6 +15,7 @@
 //	processor     the log, syslog and fluent processors
 //	task          what an executor implements, and the output and identity of an attempt
 //	platform      users and processes, by operating system
+//	offload       copies of output in the archive
 //	spool         the output of attempts on disk
 //	supervisorpb  the messages between agent and supervisor
 //

@@ -62,6 +62,8 @@ type Options struct {
 	Rehearse    Rehearse     // nil: the member cannot rehearse
 	TestRun     TestRun      // nil: the member cannot start test runs
 	Key         []byte       // the cluster's secret, which makes session cookies valid on all members; nil: they are valid on this one only
+
+	ArchivedOutput ArchivedOutput // nil: the member cannot read output from the archive
 }
 
 // API serves HTTP requests.

@@ -204,7 +204,11 @@ func getExecution(c *call, q executionParams) error {
 	}
 	x := &parts[part]
 	if x.OutputTruncated {
-		if text, err := tailOf(c, x, q.OutputLimit); err == nil {
+		text, err := tailOf(c, x, q.OutputLimit)
+		if id := runs.AttemptOf(x); err != nil && !record.GetElsewhere() && part < len(record.GetSlots()) {
+			text, err = c.api.archivedTail(c.r.Context(), id, recordOf(record, id), q.OutputLimit)
+		}
+		if err == nil {
 			runs.FillOutput(x, string(text), q.OutputLimit)
 		}
 	}

@@ -49,7 +49,7 @@ func followOutput(c *call, q outputParams, record *orrerypb.ExecutionRecord, slo
 		err = follow(c.client(), c.api.backend.Spool(), events, id, q.stream(), from)
 	default:
 		if err = relay(c, events, member); orrery.CodeOf(err) == orrery.Unavailable && attempt.GetEndedNs() > 0 {
-			events.endFromRecord(record, id, from, explainUnavailable(c.api.backend.Members(), member, err))
+			events.endFromArchive(record, id, q.stream(), from, explainUnavailable(c.api.backend.Members(), member, err))
 			err = nil
 		}
 	}
@@ -108,27 +108,9 @@ func relay(c *call, events *eventStream, member string) error {
 // follow streams output of this member.
 func follow(c *gateway.Client, files Spool, events *eventStream, id orrery.AttemptID, stream spool.Stream, from position) error {
 	_ = events.begin()
-	skip := from.skip
-	var rest [3][]byte // incomplete characters, by stream
-	each := func(r spool.Record) error {
-		known := min(skip, int64(len(r.Data)))
-		if skip -= known; known > 0 && known == int64(len(r.Data)) {
-			return nil
-		}
-		text := append(rest[r.Stream], r.Data[known:]...)
-		n := wholeRunes(text)
-		rest[r.Stream] = append([]byte(nil), text[n:]...)
-		if n == 0 {
-			return nil
-		}
-		next := position{offset: r.Next}
-		if len(text) > n { // a reconnecting client continues with the rest
-			next = position{r.Begin, int64(max(0, len(r.Data)-len(text)+n))}
-		}
-		return events.send("output", next.String(), outputEvent(r.Stream, r.At, text[:n]))
-	}
+	out := &outputEvents{events: events, skip: from.skip}
 	for offset := from.offset; ; {
-		end, err := files.Follow(c.Context(), id, stream, offset, each)
+		end, err := files.Follow(c.Context(), id, stream, offset, out.send)
 		missing := orrery.CodeOf(err) == orrery.NotFound
 		if err != nil && !missing {
 			return err
@@ -138,24 +120,57 @@ func follow(c *gateway.Client, files Spool, events *eventStream, id orrery.Attem
 		if orrery.CodeOf(err) == orrery.NotFound && !missing { // it has ended, and the job keeps no history
 			return events.send("end", endID, api.EndEvent{Truncated: end.Truncated})
 		}
+		if orrery.CodeOf(err) == orrery.NotFound { // the archive may have it
+			record, err = c.Execution(id.Execution)
+		}
 		if err != nil {
 			return err
 		}
 		if attempt := recordOf(record, id); attempt == nil || attempt.GetEndedNs() > 0 {
 			if missing {
-				events.endFromRecord(record, id, from, errRemoved)
+				events.endFromArchive(record, id, stream, from, errRemoved)
 				return nil
 			}
-			for stream, text := range rest { // incomplete characters at the end
-				if len(text) > 0 {
-					_ = events.send("output", "", outputEvent(spool.Stream(stream), wire.Time(attempt.GetEndedNs()), text))
-				}
-			}
+			out.flush(attempt)
 			events.end(record, id.Slot, api.EndEvent{Truncated: end.Truncated})
 			return nil
 		}
 		if c.Sleep(50*time.Millisecond) != nil { // not started, or the cluster does not know yet that it has ended
 			return nil
+		}
+	}
+}
+
+// outputEvents sends records as events with whole characters.
+type outputEvents struct {
+	events *eventStream
+	skip   int64     // bytes that the client already has
+	rest   [3][]byte // incomplete characters, by stream
+}
+
+func (o *outputEvents) send(r spool.Record) error {
+	known := min(o.skip, int64(len(r.Data)))
+	if o.skip -= known; known > 0 && known == int64(len(r.Data)) {
+		return nil
+	}
+	text := append(o.rest[r.Stream], r.Data[known:]...)
+	n := wholeRunes(text)
+	o.rest[r.Stream] = append([]byte(nil), text[n:]...)
+	if n == 0 {
+		return nil
+	}
+	next := position{offset: r.Next}
+	if len(text) > n { // a reconnecting client continues with the rest
+		next = position{r.Begin, int64(max(0, len(r.Data)-len(text)+n))}
+	}
+	return o.events.send("output", next.String(), outputEvent(r.Stream, r.At, text[:n]))
+}
+
+// flush sends the incomplete characters at the end of an attempt.
+func (o *outputEvents) flush(attempt *orrerypb.AttemptRecord) {
+	for stream, text := range o.rest {
+		if len(text) > 0 {
+			_ = o.events.send("output", "", outputEvent(spool.Stream(stream), wire.Time(attempt.GetEndedNs()), text))
 		}
 	}
 }

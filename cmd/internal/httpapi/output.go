@@ -54,8 +54,8 @@ func (q outputParams) stream() spool.Stream {
 }
 
 // showOutput returns the output of an attempt, or a range of it, from the member that ran it; with follow, as
-// server-sent events until the attempt ends. If that member is unreachable or no longer has the output, the
-// response is the end kept in the state, with a warning. If that is gone too, the status is 404.
+// server-sent events until the attempt ends. If that member is unreachable or no longer has the output, it
+// comes from the archive, or else is the end kept in the state, with a warning. If that is gone too, the status is 404.
 func showOutput(c *call, q outputParams) error {
 	record, slot, err := runs.Find(c.client(), c.r.PathValue("job"), c.r.PathValue("id"))
 	if err != nil {
@@ -77,7 +77,7 @@ func showOutput(c *call, q outputParams) error {
 	if member := attempt.GetMember(); member != c.api.self {
 		err := forward(c, member, "the output is on "+member)
 		if orrery.CodeOf(err) == orrery.Unavailable {
-			return serveStored(c, q, attempt, explainUnavailable(c.api.backend.Members(), member, err))
+			return serveArchived(c, q, id, attempt, explainUnavailable(c.api.backend.Members(), member, err))
 		}
 		return err
 	}
@@ -125,18 +125,25 @@ func explainUnavailable(members []api.Member, member string, err error) error {
 }
 
 // localOutput serves the output so far, or a range of it, from this member's spool.
-func localOutput(c *call, q outputParams, id orrery.AttemptID, attempt *orrerypb.AttemptRecord) (err error) {
+func localOutput(c *call, q outputParams, id orrery.AttemptID, attempt *orrerypb.AttemptRecord) error {
+	err := serveFile(c, q, c.api.backend.Spool(), id)
+	if orrery.CodeOf(err) == orrery.NotFound {
+		return serveArchived(c, q, id, attempt, errRemoved)
+	}
+	return err
+}
+
+// serveFile serves an output, or a range of it, from a spool. If that lacks it, nothing is sent and the error is NotFound.
+func serveFile(c *call, q outputParams, files Spool, id orrery.AttemptID) (err error) {
 	stream, tail := q.stream(), q.Tail
 	var text *spool.Text
 	var end []byte
 	if tail > 0 {
-		end, err = c.api.backend.Spool().Tail(id, stream, tail)
+		end, err = files.Tail(id, stream, tail)
 	} else {
-		text, err = c.api.backend.Spool().Text(id, stream)
+		text, err = files.Text(id, stream)
 	}
 	switch {
-	case orrery.CodeOf(err) == orrery.NotFound:
-		return serveStored(c, q, attempt, errRemoved)
 	case err != nil:
 		return err
 	case tail > 0:

@@ -690,6 +690,8 @@ export interface Health {
   clock_ahead?: string;
   /** what this server has found by comparing its state with the others; absent if nothing needs attention */
   comparison?: Comparison | null;
+  /** this member's output that is not in the archive; absent if none waits and none was dropped in the last day */
+  unsent_output?: UnsentOutput | null;
 }
 
 export interface Held {
@@ -1824,6 +1826,15 @@ export interface UnplacedJob {
   job: string;
   /** current reason */
   why: string;
+}
+
+export interface UnsentOutput {
+  /** number of attempts whose output waits to be sent */
+  waiting: number;
+  /** how long the oldest has waited */
+  waited: string;
+  /** number of attempts whose output was dropped unsent since the agent started; 0 a day after the last */
+  dropped: number;
 }
 
 export interface Upcoming {

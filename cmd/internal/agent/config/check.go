@@ -336,6 +336,7 @@ func (c Config) checkWork(p *checks) {
 	atLeast(p, "stop-timeout", c.StopTimeout, 0)
 	atLeast(p, "spool-max-bytes", c.SpoolMaxBytes, 1<<20)
 	atLeast(p, "spool-max-age", c.SpoolMaxAge, time.Minute)
+	atLeast(p, "spool-send-every", c.SpoolSendEvery, time.Second)
 	if c.Recording != 0 {
 		atLeast(p, "recording", c.Recording, 1<<20)
 	}

@@ -80,19 +80,20 @@ type Config struct {
 	MetricsAnonymous bool `koanf:"metrics-anonymous"` // /metrics without a token
 	MetricsJobs      int  `koanf:"metrics-jobs"`      // maximum number of jobs with their own metrics; 0: none
 
-	Slots         int               `koanf:"slots"`     // concurrent attempts; 0: four per core
-	Resources     map[string]string `koanf:"resources"` // see Amounts
-	DisableShell  bool              `koanf:"disable-shell"`
-	DisableSu     bool              `koanf:"disable-su"`
-	Docker        string            `koanf:"docker"`     // socket of Docker or Podman; "": no containers
-	RunAs         string            `koanf:"run-as"`     // default user or user:group of jobs, then those that jobs may choose, comma-separated; "": the agent's
-	JobEnv        []string          `koanf:"job-env"`    // variables of the agent that jobs inherit; NAME* matches a prefix
-	PluginDirs    []string          `koanf:"plugin-dir"` // in addition to plugins/ next to the configuration file
-	Stop          string            `koanf:"stop"`       // what happens to running attempts on a graceful stop: leave, wait or end
-	StopTimeout   time.Duration     `koanf:"stop-timeout"`
-	SpoolMaxBytes int64             `koanf:"spool-max-bytes"`
-	SpoolMaxAge   time.Duration     `koanf:"spool-max-age"`
-	Recording     int64             `koanf:"recording"` // bytes; 0: nothing is recorded
+	Slots          int               `koanf:"slots"`     // concurrent attempts; 0: four per core
+	Resources      map[string]string `koanf:"resources"` // see Amounts
+	DisableShell   bool              `koanf:"disable-shell"`
+	DisableSu      bool              `koanf:"disable-su"`
+	Docker         string            `koanf:"docker"`     // socket of Docker or Podman; "": no containers
+	RunAs          string            `koanf:"run-as"`     // default user or user:group of jobs, then those that jobs may choose, comma-separated; "": the agent's
+	JobEnv         []string          `koanf:"job-env"`    // variables of the agent that jobs inherit; NAME* matches a prefix
+	PluginDirs     []string          `koanf:"plugin-dir"` // in addition to plugins/ next to the configuration file
+	Stop           string            `koanf:"stop"`       // what happens to running attempts on a graceful stop: leave, wait or end
+	StopTimeout    time.Duration     `koanf:"stop-timeout"`
+	SpoolMaxBytes  int64             `koanf:"spool-max-bytes"`
+	SpoolMaxAge    time.Duration     `koanf:"spool-max-age"`
+	SpoolSendEvery time.Duration     `koanf:"spool-send-every"`
+	Recording      int64             `koanf:"recording"` // bytes; 0: nothing is recorded
 
 	Timezone       string `koanf:"timezone"`        // default zone of the cluster, set by the leader; "" does not change it
 	DkronPlacement bool   `koanf:"dkron-placement"` // run jobs without tags on every member

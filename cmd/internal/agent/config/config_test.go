@@ -381,7 +381,7 @@ func TestValueRanges(t *testing.T) {
 		"rpc-port": {"1", "0", "65535", "65536"}, "advertise-rpc-port": {"0", "-1", "65535", "65536"}, "mail-port": {"0", "-1", "65535", "65536"},
 		"raft-multiplier": {"1", "0", "10", "11"}, "bootstrap-expect": {"0", "-1", "99", "100"}, "metrics-jobs": {"0", "-1", "100000", "100001"},
 		"retry-max": {"0", "-1"}, "retry-interval": {"1ms", "999us"}, "serf-reconnect-timeout": {"1s", "999ms"}, "http-max-body": {"1024", "1023"}, "http-rate": {"0", "-1"},
-		"slots": {"0", "-1"}, "stop-timeout": {"0s", "-1s"}, "spool-max-bytes": {"1MiB", "1048575", "4194304TiB", "4194305TiB", "1MiB", "-12582912TiB"}, "spool-max-age": {"1m", "59s"}, "recording": {"1MiB", "1048575", "0", "1"},
+		"slots": {"0", "-1"}, "stop-timeout": {"0s", "-1s"}, "spool-max-bytes": {"1MiB", "1048575", "4194304TiB", "4194305TiB", "1MiB", "-12582912TiB"}, "spool-max-age": {"1m", "59s"}, "spool-send-every": {"1s", "999ms"}, "recording": {"1MiB", "1048575", "0", "1"},
 		"node-name": {"azAZ09-._", "a@", strings.Repeat("a", 128), strings.Repeat("a", 129), "a", "a[", "a", "a`", "a", "a{", "a", "a/", "a", "a:", "", ".."},
 		"data-dir":  {"/a", ""}, "profile": {"wan", "moon"}, "log-level": {"warn", "loud"}, "log-format": {"json", "xml"}, "stop": {"end", "now"}, "timezone": {"", "Mars"},
 		"webhook-endpoint": urls, "pre-webhook-endpoint": urls, "cronitor-endpoint": urls, "external-url": urls,

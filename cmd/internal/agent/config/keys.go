@@ -143,6 +143,7 @@ var keys = []key{
 	{name: "stop-timeout", kind: kindDuration, preset: 30 * time.Second, help: "maximum duration of a graceful stop"},
 	{name: "spool-max-bytes", kind: kindBytes, preset: int64(1 << 30), help: "maximum size of the job output kept on this member; the oldest is removed first"},
 	{name: "spool-max-age", kind: kindDuration, preset: 7 * 24 * time.Hour, help: "how long job output is kept on this member"},
+	{name: "spool-send-every", kind: kindDuration, preset: time.Minute, help: "how often the output of a running job is sent to the archive"},
 	{name: "recording", kind: kindBytes, preset: int64(64 << 20), help: "maximum size of the recording of this member's latest decisions, for sim replay; 0 disables it"},
 
 	{name: "timezone", help: "time zone of jobs that set none, such as Europe/Berlin; the leader's value applies to the cluster"},

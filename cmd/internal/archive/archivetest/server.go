@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -35,7 +36,7 @@ type Server struct {
 
 	mu      sync.Mutex
 	resumed chan struct{} // nil unless it hangs
-	waiting int
+	waiting []string // the paths of the requests that hang
 	refusal int
 }
 
@@ -110,20 +111,24 @@ func (s *Server) Resume() {
 }
 
 // Waiting returns how many requests hang, including those whose clients gave up.
-func (s *Server) Waiting() int {
+func (s *Server) Waiting() int { return len(s.Held()) }
+
+// Held returns the paths of these requests.
+func (s *Server) Held() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.waiting
+	return slices.Clone(s.waiting)
 }
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	if resumed := s.resumed; resumed != nil {
-		s.waiting++
+		s.waiting = append(s.waiting, r.URL.Path)
 		s.mu.Unlock()
 		<-resumed
 		s.mu.Lock()
-		s.waiting--
+		i := slices.Index(s.waiting, r.URL.Path)
+		s.waiting = slices.Delete(s.waiting, i, i+1)
 	}
 	refusal := s.refusal
 	s.mu.Unlock()

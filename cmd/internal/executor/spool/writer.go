@@ -2,7 +2,6 @@ package spool
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -210,11 +209,7 @@ func (w *Writer) append(stream Stream, p []byte) bool {
 		write(w.file)
 		markScope(w.file.Name(), w.scope)
 	}
-	record := make([]byte, header, header+len(p))
-	record[0] = byte(stream)
-	binary.BigEndian.PutUint64(record[1:], uint64(time.Now().UnixNano()))
-	binary.BigEndian.PutUint32(record[9:], uint32(len(p)))
-	if _, err := w.file.WriteAt(append(record, p...), w.size); err != nil {
+	if _, err := w.file.WriteAt(Record{Stream: stream, At: time.Now(), Data: p}.Encode(), w.size); err != nil {
 		w.err = err
 		_ = w.file.Truncate(w.size) // the disk is full: shrinking still works
 		return false

@@ -26,6 +26,11 @@ func (c *Client) Execution(id orrery.ExecutionID) (*orrerypb.ExecutionRecord, er
 	if orrery.CodeOf(err) == orrery.NotFound {
 		return c.archivedExecution(uint64(id), err)
 	}
+	if orrery.Reason(record.GetReason()) == orrery.ReasonRestored { // it may have ended after the snapshot
+		if ended, _ := c.archivedExecution(uint64(id), nil); ended != nil {
+			return ended, nil
+		}
+	}
 	return record, err
 }
 

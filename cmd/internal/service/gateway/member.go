@@ -52,6 +52,14 @@ type Standing struct {
 	// Comparison is what a server has found by comparing its state. nil: nothing needs attention.
 	Comparison *api.Comparison
 
+	// Unsent is the member's output that is not in the archive. nil: none waits, and none was dropped lately.
+	Unsent *api.UnsentOutput
+
+	// SnapshotError says, on the leader, why the daily snapshot cannot be stored in the archive, and SnapshotFailing
+	// since when. "": it can.
+	SnapshotError   string
+	SnapshotFailing time.Time
+
 	// Waits describes in one sentence what the member is waiting for while it knows no leader: the servers
 	// that are present, missing and unreachable. "": it knows a leader.
 	Waits string

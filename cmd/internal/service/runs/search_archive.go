@@ -15,7 +15,7 @@ import (
 )
 
 // continueInArchive merges what the archive has into the list from the state. That keeps old failures without the
-// successes between them, so the two overlap; where both have an execution, the state's counts.
+// successes between them, so the two overlap; where both have an execution, the state's counts, unless a restore has ended it.
 //
 // noJob is the state's error if it has no job of that name. It is returned unless the archive has had one.
 func (q Query) continueInArchive(c *gateway.Client, list api.ExecutionList, noJob error) (api.ExecutionList, error) {
@@ -36,7 +36,11 @@ func (q Query) continueInArchive(c *gateway.Client, list api.ExecutionList, noJo
 		return list, noJob
 	}
 	c.Warn("", page.Warnings()...)
+	spansRestore := store.ArchiveSpansRestore(state)
 	for _, row := range page.Rows {
+		if spansRestore { // the archive has the real end of what a restore has cancelled
+			list.Executions = slices.DeleteFunc(list.Executions, func(x api.Execution) bool { return uint64(x.Group) == row.GetExecution().GetId() })
+		}
 		list.Executions = append(list.Executions, q.Select(row.GetExecution())...)
 	}
 	slices.SortStableFunc(list.Executions, func(a, b api.Execution) int { return cmp.Compare(b.Group, a.Group) })
@@ -70,7 +74,7 @@ func (q Query) inArchive(c *gateway.Client, list api.ExecutionList) (search arch
 	}
 	listed := map[uint64]bool{}
 	for _, x := range list.Executions {
-		listed[uint64(x.Group)] = true
+		listed[uint64(x.Group)] = orrery.Reason(x.Reason) != orrery.ReasonRestored
 	}
 	search.Match = func(row *orrerypb.ArchiveRow) bool {
 		x := row.GetExecution()

@@ -12,7 +12,7 @@ import (
 // Health returns whether this member is ready to serve. Its Reason is "" if it is.
 func (r *Reporter) Health() api.Health {
 	standing := r.member.Standing()
-	h := api.Health{Status: "healthy", Leader: r.member.Leader() == r.self, Comparison: standing.Comparison}
+	h := api.Health{Status: "healthy", Leader: r.member.Leader() == r.self, Comparison: standing.Comparison, Unsent: standing.Unsent}
 	if err := r.member.Ready(); standing.Unwritable != "" {
 		h.Status, h.Reason = "unhealthy", r.self+unwritablePhrase+standing.Unwritable
 	} else if err != nil {

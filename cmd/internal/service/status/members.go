@@ -65,6 +65,7 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 	checkClocks(s, members, silent, health)
 	checkLags(s, servers, lags)
 	checkStates(s, members, health)
+	checkOutput(s, members, health)
 	checkQuorum(s, servers, full, out)
 }
 

@@ -118,6 +118,7 @@ func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 		s.Problem("%s", standing.Bugs)
 	}
 	r.addMembers(c, &s, standing.TooOld)
+	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
 	checks := []check{addCatalog, addDropped, addResources, addFills, addOutbox, addNext, r.addAttention(forOverview), addOpen, addOrphans, addEarly, addBothSides, r.addScopes}
 	if !forOverview { // which is built every second
 		checks = append(checks, r.addSuspects)

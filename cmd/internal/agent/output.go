@@ -1,0 +1,145 @@
+package agent
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// outputs sends the output of this member's attempts to the archive, and reads that of any member from there.
+type outputs struct {
+	sender *offload.Sender
+	reader *offload.Reader
+
+	running sync.Map // the attempt of each fence whose output is to be sent
+
+	awaited time.Time // since when only output keeps the member from leaving; only serve uses it
+}
+
+func (m *member) openOutputs(context.Context) (err error) {
+	notes := filepath.Join(m.cfg.DataDir, "unsent")
+	if m.cfg.Dev { // like the spool
+		if err := os.RemoveAll(notes); err != nil {
+			return err
+		}
+	}
+	objects := &outputRelay{member: m}
+	m.outputs.sender, err = offload.NewSender(offload.SenderConfig{
+		Member: m.name, Dir: notes, Spool: m.executor.Spool(), Archive: objects, Every: m.cfg.SpoolSendEvery, Log: m.logger("archive"),
+	})
+	if err != nil {
+		return err
+	}
+	for _, p := range m.found {
+		m.outputs.started(p.Run, time.Time{})
+		if p.Ended != nil {
+			m.outputs.observe(actors.ProcessEnded{Fence: orrery.Fence(p.Run.GetAttempt().GetFence()), Result: *p.Ended})
+		}
+	}
+	m.outputs.reader, err = offload.NewReader(filepath.Join(m.cfg.DataDir, "archived"), objects)
+	return err
+}
+
+func (o *outputs) started(run *orrerypb.RunAttempt, since time.Time) {
+	if run.GetArchivesOutput() {
+		id, fence := wire.ToAttempt(run.GetAttempt())
+		o.running.Store(fence, id)
+		o.sender.Started(id, since)
+	}
+}
+
+// observe sees each message of the supervisor before the Executor does.
+func (o *outputs) observe(msg any) {
+	if end, ok := msg.(actors.ProcessEnded); ok {
+		if id, sent := o.running.LoadAndDelete(end.Fence); sent {
+			o.sender.Ended(id.(orrery.AttemptID), end.Result)
+		}
+	}
+}
+
+// archivingSupervisor is a Supervisor that announces attempts to the sender of their output.
+type archivingSupervisor struct {
+	actors.Supervisor
+	outputs *outputs
+}
+
+func (s archivingSupervisor) Start(p actors.StartProcess) {
+	s.outputs.started(p.Run, time.Now())
+	s.Supervisor.Start(p)
+}
+
+// sent reports whether the archive has all output, and no attempt that runs will add any.
+func (o *outputs) sent() bool { return o.sender.Backlog().Open == 0 }
+
+// lastOutputTimeout is how long a member that has ended its attempts waits for their output: enough if the archive is
+// well.
+const lastOutputTimeout = 3 * time.Second
+
+// awaitOutput waits until the archive has this member's output.
+func (m *member) awaitOutput(timeout time.Duration) {
+	if !m.outputs.sent() {
+		m.logOutputWait()
+	}
+	m.await("output to reach the archive", min(timeout, m.cfg.StopTimeout), m.outputs.sent)
+}
+
+func (m *member) logOutputWait() {
+	m.log.Info("waiting for output to reach the archive", "attempts", m.outputs.sender.Backlog().Open)
+}
+
+// mayLeaveOutput reports whether a member that was asked to leave at a time, and whose attempts have ended, can stop
+// waiting for their output.
+func (m *member) mayLeaveOutput(asked time.Time) bool {
+	if m.outputs.sent() {
+		return true
+	}
+	if m.outputs.awaited.Before(asked) {
+		m.outputs.awaited = time.Now()
+		m.logOutputWait()
+	}
+	return time.Since(m.outputs.awaited) > m.cfg.StopTimeout
+}
+
+// discardOutput gives up the output of a cluster that is gone: in the next one, its ids mean other attempts.
+func (m *member) discardOutput() {
+	m.outputs.running.Clear()
+	if n := m.outputs.sender.Discard(); n > 0 {
+		m.log.Warn("output of the old cluster will not reach its archive", "attempts", n)
+	}
+}
+
+// unsent returns the output that is not in the archive, or nil if that is not worth a report.
+func (o *outputs) unsent() *api.UnsentOutput {
+	var u api.UnsentOutput
+	b := o.sender.Backlog()
+	if u.Waiting = b.Waiting; b.Waiting > 0 {
+		u.Waited = api.Duration(max(0, time.Since(b.Since).Truncate(time.Second)))
+	}
+	if time.Since(b.DroppedAt) < 24*time.Hour {
+		u.Dropped = b.Dropped
+	}
+	if u == (api.UnsentOutput{}) {
+		return nil
+	}
+	return &u
+}
+
+func (o *outputs) measure(set observe.Set) {
+	b, waited := o.sender.Backlog(), 0.0
+	if b.Waiting > 0 {
+		waited = time.Since(b.Since).Seconds()
+	}
+	set("orrery_output_waiting", "Attempts whose output waits on this member for the archive.", false, float64(b.Waiting))
+	set("orrery_output_waiting_seconds", "How long the oldest output has waited for the archive.", false, waited)
+	set("orrery_output_dropped_total", "Attempts whose output was dropped before it reached the archive.", true, float64(b.Dropped))
+}

@@ -1,0 +1,159 @@
+// Package offload copies the output of attempts from a member's spool to the archive, and reads it back. It knows
+// neither buckets nor servers, and checks nobody's rights.
+//
+// An attempt's objects are output/MEMBER/ATTEMPT/FROM-TO.gz, each with the records between two offsets of its spool
+// file. The content is plain output, so that zcat prints it. Streams and times are in the extra field of the gzip
+// header, which other programs skip. Ranges overlap only if a member has forgotten what it sent, as after a power loss.
+package offload
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+)
+
+// Objects is the archive. Each method may fail with [ErrNoArchive].
+type Objects interface {
+	// Put creates or replaces an object. After an error it may still take effect.
+	Put(ctx context.Context, name string, data []byte) error
+
+	// Get returns an object of at most [MaxObject] bytes. The error is orrery.NotFound if there is none.
+	Get(ctx context.Context, name string) ([]byte, error)
+
+	// List returns the full names of the objects in a folder, whose name ends with a slash.
+	List(ctx context.Context, folder string) ([]string, error)
+}
+
+// ErrNoArchive says that the cluster has no archive.
+var ErrNoArchive = errors.New("the cluster has no archive")
+
+const (
+	// Root is the folder of all output.
+	Root = "output/"
+
+	// maxText is the output after which a range ends, so that a request is short even on a slow line.
+	maxText = 4 << 20
+
+	// maxTable does the same for the table of records: gzip's extra field has 64 KiB, and the last record may
+	// hold the reason of a failure.
+	maxTable = 60 << 10
+
+	// MaxObject bounds an object and its content, in bytes.
+	MaxObject = maxText + 1<<20
+
+	// droppedName is an empty object which says that the rest of the output will never come.
+	droppedName = "dropped"
+
+	// subfield identifies the table in the extra field, and its format.
+	subfield = "O1"
+)
+
+// FolderOf returns the folder with the output of a member.
+func FolderOf(member string) string {
+	name := url.PathEscape(member)
+	if strings.HasPrefix(name, ".") {
+		name = "%2E" + name[1:]
+	}
+	return Root + name + "/"
+}
+
+func folderOf(member string, a orrery.AttemptID) string { return FolderOf(member) + a.String() + "/" }
+
+// span is a range of a spool file, from one record's offset to that of a later one.
+type span struct{ from, to int64 }
+
+// name has leading zeros, so that a shell sorts the objects of an attempt correctly.
+func (s span) name() string { return fmt.Sprintf("%010d-%010d.gz", s.from, s.to) }
+
+func parseSpan(name string) (s span, ok bool) {
+	_, err := fmt.Sscanf(name, "%d-%d.gz", &s.from, &s.to)
+	return s, err == nil && s.from >= 0 && s.from < s.to && s.name() == name
+}
+
+// object collects consecutive records. The table has, for each, its stream, the time since the one before, and its
+// length; and the data of a record that ends the file.
+type object struct {
+	span
+	text, table []byte
+	at          int64 // of the last record, in Unix nanoseconds
+	ends        bool
+}
+
+func (o *object) add(r spool.Record) {
+	o.table = append(o.table, byte(r.Stream))
+	o.table = binary.AppendVarint(o.table, r.At.UnixNano()-o.at)
+	o.table = binary.AppendUvarint(o.table, uint64(len(r.Data)))
+	if o.ends = r.Ends(); o.ends {
+		o.table = append(o.table, r.Data...)
+	} else {
+		o.text = append(o.text, r.Data...)
+	}
+	o.to, o.at = r.Next, r.At.UnixNano()
+}
+
+func (o *object) full() bool { return len(o.text) >= maxText || len(o.table) >= maxTable }
+
+// encode returns the object's content. The table has its own checksum, as gzip's covers only the text.
+func (o *object) encode() ([]byte, error) {
+	var data bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&data, gzip.BestSpeed) // the level is valid; jobs need the processor
+	w.Extra = binary.LittleEndian.AppendUint16([]byte(subfield), uint16(crc32.Size+len(o.table)))
+	w.Extra = append(binary.LittleEndian.AppendUint32(w.Extra, crc32.ChecksumIEEE(o.table)), o.table...)
+	_, err := w.Write(o.text)
+	err = errors.Join(err, w.Close())
+	return data.Bytes(), err
+}
+
+var errTable = errors.New("its table of records does not match its content")
+
+// decode returns the records of the object that is named after s.
+func decode(s span, data []byte) (records []spool.Record, err error) {
+	r, err := gzip.NewReader(bytes.NewReader(data))
+	if err != nil {
+		return nil, err
+	}
+	const head = len(subfield) + 2 + crc32.Size
+	if len(r.Extra) < head || string(r.Extra[:len(subfield)]) != subfield ||
+		binary.LittleEndian.Uint32(r.Extra[head-crc32.Size:]) != crc32.ChecksumIEEE(r.Extra[head:]) {
+		return nil, errTable
+	}
+	table := bytes.NewBuffer(r.Extra[head:])
+	var text bytes.Buffer
+	if _, err := text.ReadFrom(io.LimitReader(r, MaxObject)); err != nil {
+		return nil, err
+	}
+	offset, at := s.from, int64(0)
+	for table.Len() > 0 {
+		stream, _ := table.ReadByte()
+		later, err1 := binary.ReadVarint(table)
+		n, err2 := binary.ReadUvarint(table)
+		at += later
+		rec, source := spool.Record{Stream: spool.Stream(stream), At: time.Unix(0, at)}, &text
+		if rec.Ends() {
+			source = table
+		}
+		if err1 != nil || err2 != nil || n > uint64(source.Len()) {
+			return nil, errTable
+		}
+		if rec.Data = source.Next(int(n)); !rec.Valid() {
+			return nil, errTable
+		}
+		rec = rec.From(offset)
+		records, offset = append(records, rec), rec.Next
+	}
+	if offset != s.to || text.Len() > 0 {
+		return nil, errTable
+	}
+	return records, nil
+}

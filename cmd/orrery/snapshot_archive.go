@@ -1,0 +1,130 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+const fromArchiveHelp = "FILE can also be the address of an archive, such as s3://BUCKET/PREFIX or file:///FOLDER, for its\n" +
+	"newest intact snapshot; or that address followed by /snapshots/NAME. The command reads the archive\n" +
+	"itself, with the AWS credentials of this machine."
+
+// snapshotSource has the flags for reading a snapshot from an archive.
+type snapshotSource struct{ location archive.Location }
+
+func (s *snapshotSource) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&s.location.Endpoint, "endpoint", "", "`URL` of the S3 server of an archive; default Amazon S3")
+	cmd.Flags().StringVar(&s.location.Region, "region", "", "region of the bucket of an archive")
+}
+
+// fetch returns the path of the snapshot that an argument names. Call remove when done. With skipIDs, a snapshot from
+// an archive knows the ids that all others there have used.
+func (s snapshotSource) fetch(cmd *cobra.Command, arg string, skipIDs bool) (path string, remove func(), err error) {
+	if !strings.Contains(arg, "://") {
+		if s.location != (archive.Location{}) {
+			return "", nil, usagef("--endpoint and --region are for an archive, but %s is a file", displayName(arg))
+		}
+		return arg, func() {}, nil
+	}
+	name := ""
+	s.location.URL = arg
+	if i := strings.LastIndex(arg, "/"+archive.SnapshotsFolder); i >= 0 && strings.HasSuffix(arg, ".snapshot") {
+		s.location.URL, name = arg[:i], arg[i+1:]
+	}
+	bucket, err := archive.Open(s.location, network.System())
+	if err != nil {
+		return "", nil, err
+	}
+	state, used, err := newestSnapshot(cmd.Context(), bucket, name, cmd.ErrOrStderr())
+	if err != nil {
+		return "", nil, fmt.Errorf("%s: %w", s.location.URL, err)
+	}
+	defer state.Close()
+	if skipIDs {
+		state.SkipIDs(used)
+	}
+	f, err := os.CreateTemp("", "orrery-*.snapshot")
+	if err != nil {
+		return "", nil, err
+	}
+	snapshot := state.Snapshot()
+	defer snapshot.Close()
+	_, err = snapshot.WriteTo(f)
+	if err = errors.Join(err, f.Close()); err != nil {
+		return "", nil, errors.Join(err, os.Remove(f.Name()))
+	}
+	return f.Name(), func() { _ = os.Remove(f.Name()) }, nil
+}
+
+// archiveListTimeout is how long a wrong address may keep the user waiting.
+const archiveListTimeout = 20 * time.Second
+
+// newestSnapshot reads the newest intact snapshot, or only the one with a name. used is the highest id of an execution
+// in any.
+func newestSnapshot(ctx context.Context, b archive.Bucket, name string, report io.Writer) (_ *store.State, used uint64, _ error) {
+	listing, cancel := context.WithTimeout(ctx, archiveListTimeout)
+	defer cancel()
+	all, err := archive.Snapshots(listing, b)
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(all) == 0 {
+		return nil, 0, orrery.Errorf(orrery.NotFound, "no snapshot in %s: expected the address that was given to orrery archive set", archive.SnapshotsFolder)
+	}
+	for _, s := range all {
+		used = max(used, s.LastExecution)
+	}
+	if name != "" {
+		state, err := readSnapshotIn(ctx, b, name)
+		return state, used, err
+	}
+	for _, s := range slices.Backward(all) {
+		fmt.Fprintf(report, "reading %s\n", s.Name())
+		state, err := readSnapshotIn(ctx, b, s.Name())
+		if code := orrery.CodeOf(err); code != orrery.Invalid && code != orrery.NotFound {
+			return state, used, err
+		}
+		fmt.Fprintf(report, "warning: %v\n", err)
+	}
+	return nil, 0, orrery.Invalidf("none of its %d snapshots can be read", len(all))
+}
+
+// readSnapshotIn fails with code Invalid only if the object is bad, not if the download breaks off.
+func readSnapshotIn(ctx context.Context, b archive.Bucket, name string) (*store.State, error) {
+	object, err := b.Get(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer object.Close()
+	path, err := copyToTemp(object)
+	if err != nil {
+		return nil, orrery.Errorf(orrery.Unavailable, "read %s: %v", name, err)
+	}
+	defer os.Remove(path)
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	state, err := readState(bufio.NewReader(f))
+	if err != nil {
+		return nil, orrery.Invalidf("%s: %v", name, err)
+	}
+	return state, nil
+}
