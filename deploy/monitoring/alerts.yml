@@ -187,7 +187,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} cannot write to its archive"
-          description: Jobs run as ever, and their history waits. `orrery archive get` shows the cause.
+          description: Jobs still run, and their history waits. `orrery archive get` shows the cause.
 
       - alert: OrreryArchiveLosingHistory
         expr: max by (job) (orrery_archive_outbox_used_ratio) > 0.8 or max by (job) (increase(orrery_archive_rows_dropped_total[15m])) > 0

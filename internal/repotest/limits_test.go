@@ -114,6 +114,7 @@ var limits = []struct {
 	{"size of a secret", "actors", "MaxSecret", inBytes},
 	{"secrets in a cluster", "store", "secretsKept", inNumbers},
 	{"secrets that a job", "actors", "maxSecrets", inNumbers},
+	{"history that waits", "store", "ArchiveOutboxBytes", inBytes},
 	{"changes shown", "store", "auditKept", inNumbers},
 	{"age of these", "store", "AuditMaxAge", inTime},
 	{"executions whose traces wait", "cmd/internal/agent/telemetry", "maxQueuedTraces", inNumbers},

@@ -28,17 +28,17 @@ func reportOutbox(s *api.Status, state *orrerypb.ArchiveState, seesAll bool, now
 	switch {
 	case a.Error == "":
 	case seesAll:
-		s.Problem("the archive %s cannot be written for %s: %s; jobs run as ever, and %d executions and audit entries wait, in %d %% of the room for them",
+		s.Problem("the archive %s cannot be written, since %s ago: %s; jobs still run, and %d executions and audit entries wait (%d %% of the limit)",
 			a.URL, api.Ago(a.FailingSince, now), a.Error, a.Waiting, 100*a.WaitingBytes/store.ArchiveOutboxBytes)
 	default:
-		s.Problem("the archive cannot be written for %s; jobs run as ever, and their history waits", api.Ago(a.FailingSince, now))
+		s.Problem("the archive cannot be written, since %s ago; jobs still run, and their history waits", api.Ago(a.FailingSince, now))
 	}
 	if d := a.Dropped; d != nil && now.Sub(wire.Time(state.DroppedNs)) < gapReportedFor {
 		lost := "executions or audit entries"
 		if seesAll {
 			lost = fmt.Sprintf("%d executions and %d audit entries", d.Executions, d.AuditEntries)
 		}
-		s.Warnings = append(s.Warnings, fmt.Sprintf("the archive lacks %s from %s to %s: more waited for it than there is room for",
+		s.Warnings = append(s.Warnings, fmt.Sprintf("the archive lacks %s from %s to %s: too many waited to be written",
 			lost, d.From.UTC().Format(time.RFC3339), d.To.UTC().Format(time.RFC3339)))
 	}
 }

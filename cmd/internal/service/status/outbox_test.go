@@ -22,7 +22,7 @@ func TestOnlyReadersOfTheClusterLearnWhereTheArchiveFails(t *testing.T) {
 		reportOutbox(&s, state, seesAll, at)
 		return strings.Join(s.Problems, "\n") + "|" + strings.Join(s.Warnings, "\n")
 	}
-	for _, want := range []string{"s3://zebra cannot be written for 20m: zebra is full", "50 %", "|the archive lacks 4711 executions", "from 2027-03-03T"} {
+	for _, want := range []string{"s3://zebra cannot be written, since 20m ago: zebra is full", "50 %", "|the archive lacks 4711 executions", "from 2027-03-03T"} {
 		if got := report(true, now); !strings.Contains(got, want) {
 			t.Errorf("%q lacks %q", got, want)
 		}
