@@ -287,3 +287,10 @@ func typeIn(in string, expr ast.Expr) string {
 	}
 	return "?"
 }
+
+// An actor without a type stops the recording of every member that runs it.
+func TestEveryRecordedActorHasAType(t *testing.T) {
+	if len(actorTypes) != len(actorNames) {
+		t.Errorf("%d types for the actors %v", len(actorTypes), actorNames)
+	}
+}

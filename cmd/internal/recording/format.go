@@ -332,5 +332,5 @@ func (l *layout) encode() []byte {
 var actorTypes = []reflect.Type{
 	reflect.TypeFor[*actors.Gateway](), reflect.TypeFor[*actors.Proposer](), reflect.TypeFor[*actors.Store](), reflect.TypeFor[*actors.Scheduler](),
 	reflect.TypeFor[*actors.Dispatcher](), reflect.TypeFor[*actors.Chain](), reflect.TypeFor[*actors.Executor](), reflect.TypeFor[*actors.Roster](),
-	reflect.TypeFor[*actors.Janitor](), reflect.TypeFor[*actors.Notifier](), reflect.TypeFor[*actors.Watcher](),
+	reflect.TypeFor[*actors.Janitor](), reflect.TypeFor[*actors.Notifier](), reflect.TypeFor[*actors.Watcher](), reflect.TypeFor[*actors.Archiver](),
 }
