@@ -7,7 +7,7 @@ import { team } from "../navigation.js";
 import { executionAddress, grouped, isBad, isOpen, jobAddress, reasonText, stateLabel } from "../parts.js";
 import { clock, instant, plural, span, when } from "../time.js";
 import { timeline } from "./attempts.js";
-import { completeSince } from "./cut.js";
+import { completeSince, warnings } from "./cut.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 /**
@@ -69,6 +69,8 @@ export function feed() {
   let sorted = null;
   /** @type {Date | null} */
   let since = null;
+  /** @type {Set<string>} */
+  const warned = new Set();
 
   /**
    * @param {Record<string, unknown>} filter
@@ -79,6 +81,7 @@ export function feed() {
   async function read(filter, limit, from, signal) {
     const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, scope: team(), limit, before: from, output_size_limit: 1 }, signal });
     since = completeSince(headers);
+    for (const text of warnings(headers)) warned.add(text);
     return { runs: runsOf(data), more: headers.get("X-Orrery-More") ?? "" };
   }
 
@@ -88,6 +91,8 @@ export function feed() {
     get more() { return before !== ""; },
     /** since is the time before which executions may be missing. */
     get since() { return since; },
+    /** warned has the warnings of all pages that were loaded. */
+    warned,
 
     /**
      * onChange notes what has changed.
@@ -109,6 +114,7 @@ export function feed() {
     async load(filter, signal) {
       const key = JSON.stringify(filter);
       if (key !== asked) {
+        warned.clear();
         const { runs, more } = await read(filter, filter.from ? ofSpan : latest, "", signal);
         known = new Map(runs.map((run) => [run.id, run]));
         [asked, before, touched, sorted] = [key, more, new Set(), null];

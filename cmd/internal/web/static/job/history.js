@@ -2,7 +2,7 @@
 
 import { jobPath, request } from "../api.js";
 import { h } from "../dom.js";
-import { completeSince, cutNote } from "../executions/cut.js";
+import { completeSince, cutNote, warningNotes, warnings } from "../executions/cut.js";
 import { chosenValues, origin } from "../executions/origin.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
@@ -37,12 +37,15 @@ export function history(page, job) {
   let query = page.query;
   /** @type {Date | null} */
   let since = null;
+  /** @type {string[][]} the warnings of the first page, and of older ones */
+  const warned = [[], []];
 
   /** @param {string} [from] @param {AbortSignal} [signal] */
   async function read(from, signal) {
     const filter = Object.fromEntries(filtering.map((name) => [name, query.get(name)]));
     const answer = await request("GET", jobPath(job, "/executions"), { query: { ...filter, limit: from ? pageSize : firstPage, before: from, output_size_limit: 1 }, signal });
     since = completeSince(answer.headers);
+    warned[from ? 1 : 0] = [...(from ? warned[1] : []), ...warnings(answer.headers)];
     return { all: /** @type {Execution[]} */ (answer.data), more: answer.headers.get("X-Orrery-More") ?? "", filter: JSON.stringify(filter) };
   }
 
@@ -56,6 +59,7 @@ export function history(page, job) {
         drawn = new Set();
         before = more;
         asked = filter;
+        warned[1] = [];
       }
       // An execution within the response's range that it lacks has changed its state or was deleted.
       const reach = more && all.length ? all[all.length - 1].group : 0;
@@ -76,6 +80,7 @@ export function history(page, job) {
           ? (filtered ? empty(before ? "None of the latest executions matches." : "No execution matches.", h("button", { class: "small", onclick: () => page.setQuery(Object.fromEntries(filtering.map((name) => [name, null]))) }, "Show all")) : empty(since ? "No execution is kept." : "It has never run."))
           : h("ul", { class: "rows history", onpointerleave: () => fresh > 0 && list.redraw() }, spans(shown).map((part) => (part.length > 1 || part[0].state === "skipped" ? skipped(part, job) : row(part[0], job)))),
         cutNote(since, before !== "", all.at(-1)?.created_at),
+        warningNotes(new Set(warned.flat())),
         before && action({ label: "Show more", role: "read", class: "more", act: older }),
       ];
     },

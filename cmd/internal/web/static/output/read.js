@@ -1,6 +1,7 @@
 // Reads an attempt's output, by range or as a live stream, and joins its pieces into lines.
 
 import { address, denied, jobPath, Problem } from "../api.js";
+import { warnings } from "../executions/cut.js";
 import { after, plain } from "./ansi.js";
 
 /**
@@ -54,7 +55,7 @@ export async function readPart(of, range, signal) {
   const pieces = response.headers.get("Content-Type")?.includes("ndjson") ? ofRecords(text) : [{ text }];
   const part = {
     pieces, from: Number(first ?? 0), size: Number(size ?? text.length), follow: response.headers.get("X-Orrery-Follow"),
-    line: Number(response.headers.get("X-Orrery-Line")) || (Number(first ?? 0) === 0 ? 1 : null), warning: warned(response.headers.get("Warning")),
+    line: Number(response.headers.get("X-Orrery-Line")) || (Number(first ?? 0) === 0 ? 1 : null), warning: warnings(response.headers)[0] ?? "",
   };
   if (part.from > 0) dropRest(part);
   return part;
@@ -66,15 +67,6 @@ function detailOf(text) {
     return JSON.parse(text).detail;
   } catch {
     return text.trim();
-  }
-}
-
-/** @param {string | null} header */
-function warned(header) {
-  try {
-    return header ? JSON.parse(/"(?:[^"\\]|\\.)*"/.exec(header)?.[0] ?? '""') : "";
-  } catch {
-    return header ?? "";
   }
 }
 

@@ -7,6 +7,7 @@ import { change, settings } from "../cluster/settings.js";
 import { definitions } from "../definitions.js";
 import { confirm } from "../dialog.js";
 import { h, show } from "../dom.js";
+import { warningNotes, warnings } from "../executions/cut.js";
 import { team } from "../navigation.js";
 import { panel } from "../panel.js";
 import { action, empty, executionAddress, jobAddress, time } from "../parts.js";
@@ -153,17 +154,18 @@ export function audit(page, who) {
     load: async (signal) => {
       if (!isAdmin()) return null;
       const { data, headers } = await request("GET", "v1/audit", { query: { who: who(), scope: team(), _start: 0, _end: shown }, signal });
-      return { rows: /** @type {Row[]} */ (data), total: Number(headers.get("X-Total-Count") ?? data.length) };
+      return { rows: /** @type {Row[]} */ (data), more: data.length < Number(headers.get("X-Total-Count")) || data.length === shown && headers.has("X-Orrery-More"), warned: warnings(headers) };
     },
     tools: () => who() && h("button", { type: "button", class: "small", onclick: () => page.setQuery({ who: null }, { push: true }), "aria-label": `Not only ${who()}` }, h("span", { class: "soft" }, "only"), who(), h("span", { "aria-hidden": "true" }, "×")),
     view: (answer) => {
       if (!answer) return empty("Only admins can see the audit log, since it shows token names and client addresses.");
-      if (!answer.rows.length) return empty("No changes in the last 92 days.");
+      if (!answer.rows.length) return [empty("No changes in the last 92 days."), warningNotes(answer.warned)];
       return [
         h("ul", { class: "rows" }, answer.rows.map((row) => h("li", { "data-key": row.id, "data-row": true },
           h("span", { class: "did" }, h("a", { href: `#/cluster?${new URLSearchParams({ who: row.who })}`, title: `Everything ${row.who} did` }, row.who), " ", words[row.action] ?? row.action.replaceAll("_", " "), " ", subject(row)),
           h("span", { class: "end soft" }, row.from && h("span", { class: "from" }, row.from), time(row.at))))),
-        answer.rows.length < answer.total && h("button", { type: "button", onclick: () => { shown += pageSize; list.refresh(); } }, "Show more"),
+        warningNotes(answer.warned),
+        answer.more && h("button", { type: "button", onclick: () => { shown += pageSize; list.refresh(); } }, "Show more"),
       ];
     },
   });

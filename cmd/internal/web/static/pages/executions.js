@@ -3,7 +3,7 @@
 import { jobPath, post } from "../api.js";
 import { confirm, toast } from "../dialog.js";
 import { h, show } from "../dom.js";
-import { cutNote } from "../executions/cut.js";
+import { cutNote, warningNotes } from "../executions/cut.js";
 import { clear, filterOf, pastFilter, periodOf, states } from "../executions/filter.js";
 import { byJob, feed, isLive } from "../executions/list.js";
 import { chosenValues, origin } from "../executions/origin.js";
@@ -49,6 +49,7 @@ export function open(page) {
       return [
         h("h1", null, verdict(shown, query, all.more)),
         cutNote(all.since, all.more, all.runs.at(-1)?.part.created_at),
+        warningNotes(all.warned),
         shown.length > 0 && h("div", { class: "panel framed by-job" }, h("div", { class: "body" },
           byJob(shown, { ...shownPeriod(shown), all: allJobs, more: () => { allJobs = true; list.redraw(); } }))),
         h("div", { class: "executions-news", role: "status" }, fresh > 0 && h("button", { class: "small", onclick: renew }, `Show ${fresh} new`), cancelChosen(), retryChosen()),
