@@ -64,7 +64,7 @@ func TestExplicitZero(t *testing.T) {
 		"no queue":             {"overlap: queue\nqueue_limit: 0", `"overlap":"queue","queue_limit":0`, func(j orrery.Job) bool { return j.Overlap == orrery.OverlapSkip }},
 		"nothing made up for":  {"misfire_window: 0s", `"misfire_window":"0s"`, func(j orrery.Job) bool { return j.MisfireWindow <= 1 }},
 		"misfire_max 0":        {"misfire: all\nmisfire_max: 0", `"misfire":"all","misfire_max":0`, func(j orrery.Job) bool { return j.Misfire == orrery.MisfireSkip }},
-		"nothing said":         {"retry: {on: any}", `"history":null`, func(j orrery.Job) bool { return j.History == 20 && j.KillGrace == 10*time.Second }},
+		"nothing said":         {"retry: {on: any}", `"history":null`, func(j orrery.Job) bool { return j.History == 100 && j.KillGrace == 10*time.Second }},
 		"an empty text":        {"kill_grace: ''", `"kill_grace":""`, func(j orrery.Job) bool { return j.KillGrace == 10*time.Second }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -33,7 +33,7 @@ var definitions = rapid.Custom(func(t *rapid.T) definition {
 	def := definition{
 		Command: rapid.SampledFrom([]string{"true", "false", "hang", "hang"}).Draw(t, "command"),
 		Overlap: rapid.SampledFrom([]string{"allow", "skip", "queue", "replace"}).Draw(t, "overlap"),
-		History: rapid.SampledFrom([]int{defaultHistory, 1, 2, 20}).Draw(t, "history"),
+		History: rapid.SampledFrom([]int{defaultHistory, 1, 2}).Draw(t, "history"),
 		Secret:  rapid.SampledFrom([]string{"", "", "", "s"}).Draw(t, "secret"),
 	}
 	parents := rapid.SampledFrom([]int{0, 0, 0, 0, 1, 1, 2}).Draw(t, "number of parents")
