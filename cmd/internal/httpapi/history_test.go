@@ -16,7 +16,7 @@ func TestExecutionsAreFoundByWhatTheyRanFor(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs/report/run?wait=30s&date=2027-03-02", "").want(200, "")
 	for query, want := range map[string]string{
 		"param[customer]=42": "1", "param[customer]=7": "3", "param[format]=pdf": "3 1", "param[format]=pdf&param[customer]=421": "", "param[other]=": "",
-		"date=2027-03-02": "3 2", "date=2027-03-02&param[format]=csv": "2", "by=ANONYMOUS": "3 2 1", "by=anon": "", "key=none": "",
+		"date=2027-03-02": "3 2", "date=2027-03-02&param[format]=csv": "2", "key=none": "",
 	} {
 		var found []string
 		for _, x := range as[[]api.Execution](w.b.ask("GET", "/v1/executions?limit=5&"+query, "").want(200, "")) {
@@ -31,6 +31,18 @@ func TestExecutionsAreFoundByWhatTheyRanFor(t *testing.T) {
 	} {
 		w.a.ask("GET", "/v1/executions?"+query, "").want(400, part)
 	}
+}
+
+func TestExecutionsAreFoundByWhoStartedThem(t *testing.T) {
+	w := newTeams(t)
+	w.apply(`[{name: shop-feed, scope: shop, schedule: "@daily", command: "true"}]`)
+	support := bearer(w.token("support", "shop", "run").Token)
+	id := w.a.ask("POST", "/v1/jobs/shop-feed/run", "", support).want(200, "").header.Get("X-Orrery-Execution")
+	w.a.ask("POST", "/v1/jobs/shop-feed/run", "", boss).want(200, "")
+	if found := as[[]api.Execution](w.a.ask("GET", "/v1/executions?limit=5&by=SHOP/support", "", support).want(200, "")); len(found) != 1 || found[0].ID != id {
+		t.Errorf("found %+v, want execution %s", found, id)
+	}
+	w.a.ask("GET", "/v1/executions?limit=5&by=shop/sup", "", boss).want(200, "[]")
 }
 
 func TestListsSaySinceWhenTheyAreComplete(t *testing.T) {
