@@ -158,7 +158,7 @@ func (l *executionList) hiddenSkips(ctx context.Context, c *client.Client) int {
 		return 0 // skipped executions have no member
 	}
 	skips := l.currentQuery()
-	skips.NoSkips, skips.State, skips.Limit = false, "skipped", maxSkipsCounted
+	skips.NoSkips, skips.State, skips.Limit, skips.NoArchive = false, "skipped", maxSkipsCounted, true
 	records, _ := c.Executions(ctx, skips) // the count is only a hint, so errors do not matter
 	return len(records)
 }

@@ -367,7 +367,7 @@ const clockMargin = 10 * time.Second
 // catchUp checks executions whose changes may not have been reported.
 func (f *follower) catchUp() error {
 	for _, q := range []client.ExecutionQuery{
-		{Job: f.singleJob(), State: f.states(), From: f.lastChange.Add(-clockMargin), Limit: maxExecutions},
+		{Job: f.singleJob(), State: f.states(), From: f.lastChange.Add(-clockMargin), Limit: maxExecutions, NoArchive: true},
 		{Job: f.singleJob(), State: "running", Limit: maxExecutions},
 	} {
 		if f.failed && q.From.IsZero() {

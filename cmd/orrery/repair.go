@@ -87,7 +87,7 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 			return nil, orrery.Errorf(orrery.Conflict, "job %q has nothing to retry: execution %s has taken the place of its latest failure, %d", job, failure.RepairedBy, failure.Group)
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "the latest failure of %s is execution %d, created at %s\n", job, failure.Group, printer.Time(failure.CreatedAt))
-		latest, err := c.Executions(ctx, client.ExecutionQuery{Job: job, State: "running,backoff,succeeded", Limit: 1})
+		latest, err := c.Executions(ctx, client.ExecutionQuery{Job: job, State: "running,backoff,succeeded", Limit: 1, NoArchive: true})
 		if len(latest) > 0 && latest[0].Group > failure.Group {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: the job has run again since, as execution %d\n", latest[0].Group)
 			err = confirm(cmd, r.yes, fmt.Sprintf("Retry execution %d anyway?", failure.Group))
@@ -101,7 +101,7 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 
 // latestFailure returns the latest execution of a job that has failed or was lost.
 func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execution, error) {
-	found, err := c.Executions(ctx, client.ExecutionQuery{Job: job, State: "failed,lost", Limit: 1})
+	found, err := c.Executions(ctx, client.ExecutionQuery{Job: job, State: "failed,lost", Limit: 1, NoArchive: true})
 	if err != nil {
 		return api.Execution{}, err
 	}

@@ -80,11 +80,15 @@ func TestReadsContinueInTheArchive(t *testing.T) {
 	server, worker := serverAndWorker(t, bucket.Location)
 	job := shell("billing", "@manually", "echo billed $ORRERY_EXECUTION")
 	job["history"], job["params"] = 1, map[string]any{"customer": map[string]any{"default": "42"}}
+	job["scope"] = "shop"
 	server.must("POST", "/v1/jobs", job)
-	var want []string
+	var want, firstFiles []string
 	for i := range 5 { // two files, the outbox and the state
 		if want = slices.Insert(want, 0, server.runToEnd("billing")); i == 0 || i == 2 {
 			server.flushArchive()
+		}
+		if i == 0 {
+			firstFiles = slices.DeleteFunc(bucket.Names(), func(name string) bool { return !strings.HasSuffix(name, ".jsonl.gz") })
 		}
 	}
 	if kept := server.executions("billing"); len(kept) != 1 {
@@ -111,6 +115,7 @@ func TestReadsContinueInTheArchive(t *testing.T) {
 	lists("/v1/jobs/billing/executions?limit=2", want, "")
 	lists("/v1/executions?limit=50&param[customer]=42", want, "")
 	lists("/v1/executions?limit=50&param[customer]=43", nil, "")
+	lists("/v1/executions?limit=50&scope=shop", want, "")
 	lists("/v1/executions?limit=50&scope=other", nil, "")
 	answers("/v1/jobs/billing/executions/"+oldest, 200, `"name":"customer"`)
 	answers("/v1/jobs/billing/executions/"+oldest+"/output", 200, "billed")
@@ -118,21 +123,31 @@ func TestReadsContinueInTheArchive(t *testing.T) {
 	answers("/v1/executions/"+oldest+"?scope=other", 404, "no execution")
 	answers("/v1/executions/999", 404, "no execution 999")
 
-	server.must("DELETE", "/v1/jobs/billing", nil)
+	if ids, h := worker.listed("/v1/executions?limit=50&archive=false"); !slices.Equal(ids, want[:1]) || h.Get("X-Orrery-Complete-Since") == "" {
+		t.Errorf("without the archive: %v, %v", ids, h)
+	}
+
+	server.must("POST", "/v1/jobs/billing/rename?to=invoices", nil)
+	lists("/v1/jobs/invoices/executions?limit=2", want, "")
+	answers("/v1/jobs/invoices/executions/"+oldest+"/output", 200, "billed")
+	server.must("DELETE", "/v1/jobs/invoices", nil)
 	lists("/v1/jobs/billing/executions?limit=2", want, "")
+	server.must("POST", "/v1/jobs", job) // only a time range reaches the former job of that name
+	lists("/v1/jobs/billing/executions?limit=2", nil, "")
+	lists("/v1/jobs/billing/executions?limit=2&from=2020-01-01T00:00:00Z", want, "")
+	server.must("DELETE", "/v1/jobs/billing", nil)
 	answers("/v1/executions/"+oldest+"/why", 200, "succeeded")
 	answers("/v1/jobs/billing/executions?limit=2&scope=other", 404, "billing")
 	answers("/v1/jobs/biling/executions?limit=2", 404, "biling")
 
 	server.flushArchive()
-	files := slices.DeleteFunc(bucket.Names(), func(name string) bool { return !strings.HasSuffix(name, ".jsonl.gz") })
-	for _, name := range files[:len(files)-2] {
+	for _, name := range firstFiles {
 		bucket.Delete(name)
 	}
-	lists("/v1/jobs/billing/executions?limit=50", want[:4], files[len(files)-3]+" has expired")
+	lists("/v1/jobs/billing/executions?limit=50", want[:4], ".jsonl.gz has expired")
 	answers("/v1/executions/"+oldest, 404, "has expired")
 	bucket.Refuse(http.StatusForbidden)
-	lists("/v1/jobs/billing/executions?limit=50", nil, "access denied")
+	lists("/v1/executions?limit=50&before="+want[0], nil, "access denied")
 	answers("/v1/executions/"+oldest, 503, "access denied")
 }
 

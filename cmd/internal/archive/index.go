@@ -33,7 +33,7 @@ const (
 	dayLayout = RowsFolder + "2006/01/02/"
 
 	// parallelReads hides the latency of S3 without flooding a small server.
-	parallelReads = 8
+	parallelReads = 24
 
 	// recentDays are not taken from runs/index, where a former leader's late write may have left an older summary.
 	// Each write renews theirs.

@@ -36,7 +36,7 @@ const (
 	// overviewFor is how long changes by others, such as lifecycle rules, may go unnoticed.
 	overviewFor = time.Minute
 	// maxSearches bounds a member's memory for searches; further ones wait.
-	maxSearches = 8
+	maxSearches = 4
 )
 
 // NewReader returns a reader. It only reads from b.
@@ -86,7 +86,7 @@ func (r *Reader) search(ctx context.Context, s *Search, written uint64) error {
 		}
 	}
 	// One file often fills a page, so the batches begin small.
-	for size := 1; ; size = min(size+1, 4*parallelReads) {
+	for size := 1; ; size = min(size+1+size/4, 4*parallelReads) {
 		slices.SortFunc(todo, func(a, b source) int { return cmp.Compare(b.maxID, a.maxID) })
 		var unread uint64
 		if len(todo) > 0 {

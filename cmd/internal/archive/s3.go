@@ -41,7 +41,7 @@ func newS3(p place, n network.Network) (Bucket, error) {
 		DialContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return n.Dial(ctx, address) },
 		TLSHandshakeTimeout: 10 * time.Second,
 		IdleConnTimeout:     30 * time.Second, // nothing else closes them
-		MaxIdleConnsPerHost: 16,
+		MaxIdleConnsPerHost: parallelReads,
 		DisableCompression:  true, // objects are read as they were written
 	}
 	client, err := minio.NewCore(p.host, &minio.Options{

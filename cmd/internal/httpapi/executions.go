@@ -88,6 +88,7 @@ type executionListParams struct {
 	createdParams
 	Limit       *int              `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason, cause, search, date, key, by and param. The header X-Orrery-More has the value of before for the next page"`
 	Before      int               `query:"before" doc:"only executions older than this one"`
+	Archive     *bool             `query:"archive" doc:"with limit: continue in the archive where the state ends; the default"`
 	Member      string            `query:"member" doc:"only executions with an attempt on this member"`
 	Reasons     commaList         `query:"reason" doc:"only executions that ended for one of these comma-separated reasons"`
 	Causes      commaList         `query:"cause" doc:"only executions with one of these comma-separated causes: $causes"`
@@ -153,7 +154,7 @@ func searchExecutions(c *call, filter runs.Filter, q executionListParams) error 
 	_ = states.UnmarshalText([]byte(q.State)) // never fails
 	list, err := runs.Search(c.client(), runs.Query{
 		Filter: filter, Limit: *q.Limit, Before: uint64(q.Before), Member: q.Member, Text: q.Search, States: states, Causes: q.Causes, Reasons: q.Reasons,
-		Date: q.Date, Key: q.Key, By: q.By, Params: q.Params,
+		Date: q.Date, Key: q.Key, By: q.By, Params: q.Params, NoArchive: !valueOr(q.Archive, true),
 	})
 	if list.More != 0 {
 		c.w.Header().Set(headerMore, strconv.FormatUint(list.More, 10))

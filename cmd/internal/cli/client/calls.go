@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"mime/multipart"
 	"net/http"
@@ -175,6 +176,8 @@ type ExecutionQuery struct {
 	Limit   int       // 0: all
 	NoSkips bool      // without skipped executions
 
+	NoArchive bool // only what the state has
+
 	Date, Key, By string // as in [api.ExecutionFilter], like Params
 	Params        map[string]string
 }
@@ -184,6 +187,9 @@ func (c *Client) Executions(ctx context.Context, q ExecutionQuery) ([]api.Execut
 	list, err := c.ListExecutions(ctx, q)
 	return list.Executions, err
 }
+
+// slowPage is how long a page takes before the user is notified of the progress. One from the archive may take 10 s.
+const slowPage = 5 * time.Second
 
 // ListExecutions is like [Client.Executions], and also says whether there are more, and since when the list is complete.
 func (c *Client) ListExecutions(ctx context.Context, q ExecutionQuery) (list api.ExecutionList, err error) {
@@ -197,12 +203,16 @@ func (c *Client) ListExecutions(ctx context.Context, q ExecutionQuery) (list api
 		}
 		v.Set("limit", strconv.Itoa(limit))
 		var page []api.Execution
+		began := time.Now()
 		header, err := c.roundTrip(ctx, public.Request{Path: path, Query: v}, &page)
 		list.Executions = append(list.Executions, slices.DeleteFunc(page, func(x api.Execution) bool { return !recent.Matches(&x) })...)
 		list.More, _ = strconv.ParseUint(header.Get("X-Orrery-More"), 10, 64) // absent is 0, as in the following
 		list.CompleteSince, _ = time.Parse(time.RFC3339Nano, header.Get("X-Orrery-Complete-Since"))
 		if err != nil || list.More == 0 || q.Limit > 0 && len(list.Executions) >= q.Limit {
 			return list, err
+		}
+		if c.notice != nil && time.Since(began) > slowPage {
+			c.notice(fmt.Sprintf("still searching, now before execution %d; %d found so far. A job or --since makes it faster", list.More, len(list.Executions)))
 		}
 		v.Set("before", strconv.FormatUint(list.More, 10))
 	}
@@ -234,6 +244,9 @@ func (q ExecutionQuery) values() (path string, v url.Values) {
 	setFrom(v, q.From)
 	if !q.To.IsZero() {
 		v.Set("to", q.To.UTC().Format(time.RFC3339Nano))
+	}
+	if q.NoArchive {
+		v.Set("archive", "false")
 	}
 	if q.NoSkips {
 		v.Set("skipped", "false")

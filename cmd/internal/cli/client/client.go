@@ -49,7 +49,8 @@ type Config struct {
 type Client struct {
 	public   *public.Client
 	hasToken bool
-	scope    string // see Within
+	notice   func(string) // may be nil
+	scope    string       // see Within
 }
 
 // New returns a client. It only connects to exchange an ID token, so that a refusal is not retried like a lost request.
@@ -73,7 +74,7 @@ func New(cfg Config) (_ *Client, err error) {
 }
 
 func newClient(cfg Config, transport http.RoundTripper) (_ *Client, err error) {
-	c := &Client{hasToken: cfg.Token != "" || cfg.IDTokens != nil}
+	c := &Client{hasToken: cfg.Token != "" || cfg.IDTokens != nil, notice: cfg.Notice}
 	c.public, err = public.New(cfg.Address, public.Options{
 		Token: cfg.Token, Header: cfg.Header, HTTPClient: &http.Client{Transport: transport},
 		Patience: cmp.Or(cfg.Patience, -1), Consistent: cfg.Latest, Notice: cfg.Notice,

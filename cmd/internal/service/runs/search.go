@@ -31,6 +31,8 @@ type Query struct {
 	Params        map[string]string
 
 	States, Causes, Reasons []string
+
+	NoArchive bool // only what the state has
 }
 
 // Search scans the history from the newest execution back and only as far as needed, so that a search for last night's
@@ -40,7 +42,7 @@ func Search(c *gateway.Client, q Query) (list api.ExecutionList, err error) {
 	if err != nil {
 		return list, err
 	}
-	if list, err = q.searchState(c, req); req.Open || err != nil && orrery.CodeOf(err) != orrery.NotFound {
+	if list, err = q.searchState(c, req); req.Open || q.NoArchive || err != nil && orrery.CodeOf(err) != orrery.NotFound {
 		return list, err
 	}
 	list.Executions = api.NotNull(list.Executions)

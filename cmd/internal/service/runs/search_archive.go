@@ -2,6 +2,7 @@ package runs
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -23,17 +24,24 @@ func (q Query) continueInArchive(c *gateway.Client, list api.ExecutionList, noJo
 	if state == nil {
 		return list, cmp.Or(noJob, err)
 	}
-	// The state knows what it has dropped, but not what a deleted job of the same name had, or what a restore undid.
-	if noJob == nil && !list.CutShort() && (list.More != 0 || q.Job == "") && !store.ArchiveSpansRestore(state) {
-		return list, nil
+	var job *orrerypb.JobView
+	if q.Job != "" {
+		job, _ = c.PeekJob(q.Job) // nil: it was deleted, and has only its last name
 	}
-	search, archived := q.inArchive(c, list)
+	search, needed := q.inArchive(list, job, store.ArchiveSpansRestore(state))
+	if !needed {
+		return list, noJob
+	}
 	page, err := c.SearchArchive(search)
 	if err != nil {
 		return list, err
 	}
-	if noJob != nil && len(page.Rows) == 0 && page.More == 0 && q.Before == 0 && len(page.Warnings()) == 0 && !wasArchived(c, q.Job) {
-		return list, noJob
+	if noJob != nil && len(page.Rows) == 0 && q.Before == 0 {
+		if page.More != 0 || len(page.Warnings()) > 0 {
+			c.Warn("", fmt.Sprintf("job %q does not exist; the archive may have a deleted one of that name", q.Job))
+		} else if !wasArchived(c, q.Job) {
+			return list, noJob
+		}
 	}
 	c.Warn("", page.Warnings()...)
 	spansRestore := store.ArchiveSpansRestore(state)
@@ -58,19 +66,36 @@ func (q Query) continueInArchive(c *gateway.Client, list api.ExecutionList, noJo
 			break
 		}
 	}
+	archived := job == nil || wire.ToJob(job.GetRecord().GetJob()).History != orrery.NoHistory
 	if archived && page.Away == nil && state.GetCopy() == nil {
 		list.CompleteSince = q.completeSince(list.CompleteSince, state, page)
 	}
 	return list, nil
 }
 
-// inArchive returns the search for what the list lacks, and whether the job's executions go to the archive at all.
-func (q Query) inArchive(c *gateway.Client, list api.ExecutionList) (search archive.Query, archived bool) {
+// inArchive returns the search for what the list lacks, and whether it may lack anything. job is nil unless the query is
+// about one that exists. After a restore, the state does not know what it lacks.
+func (q Query) inArchive(list api.ExecutionList, job *orrerypb.JobView, restored bool) (search archive.Query, needed bool) {
 	search = archive.Query{From: q.From, To: q.To, Before: q.Before, MinID: list.More, Limit: q.Limit}
-	var job *orrerypb.JobView
 	if q.Job != "" {
-		job, _ = c.PeekJob(q.Job) // a deleted job has only its last name
 		search.Jobs = []string{q.Job}
+		for _, former := range job.GetState().GetFormerNames() {
+			search.Jobs = append(search.Jobs, former.GetName())
+		}
+	}
+	// Only a time range reaches back to before the job was created, or its history cleared.
+	began := wire.Time(job.GetState().GetCountsSinceNs())
+	if q.From.IsZero() && q.To.IsZero() {
+		search.From = began
+	}
+	if !restored && (q.Job == "" || job != nil) {
+		list.CompleteSince = slices.MaxFunc([]time.Time{list.CompleteSince, began}, time.Time.Compare)
+		if !list.CutShort() || !list.CompleteSince.After(search.From) {
+			return search, false
+		}
+		if q.To.IsZero() || list.CompleteSince.Before(q.To) {
+			search.To = list.CompleteSince
+		}
 	}
 	listed := map[uint64]bool{}
 	for _, x := range list.Executions {
@@ -81,7 +106,7 @@ func (q Query) inArchive(c *gateway.Client, list api.ExecutionList) (search arch
 		ofJob := q.Job == "" || x.GetJobName() == q.Job || x.GetUid() == job.GetState().GetUid() // another may have a former name
 		return ofJob && !listed[x.GetId()] && len(q.Select(x)) > 0
 	}
-	return search, job == nil || wire.ToJob(job.GetRecord().GetJob()).History != orrery.NoHistory
+	return search, true
 }
 
 // wasArchived reports whether the archive has, or may have, any execution of a job that the caller may read.

@@ -117,7 +117,7 @@ async function summarize(name, signal) {
   /** @type {(query: Record<string, unknown>) => Promise<Execution[]>} */
   const executions = (query) => get(jobPath(name, "/executions"), query, signal);
   const [job, { data: runs, headers }, newest, now, attention] = await Promise.all([
-    get(jobPath(name), null, signal), request("GET", jobPath(name, "/executions"), { query: { limit: 20, state: ran, output_size_limit: 1 }, signal }), executions({ limit: 1, output_size_limit: tail }),
+    get(jobPath(name), null, signal), request("GET", jobPath(name, "/executions"), { query: { limit: 20, state: ran, output_size_limit: 1, archive: "false" }, signal }), executions({ limit: 1, output_size_limit: tail, archive: "false" }),
     get(jobPath(name), { fields: "failing,command" }, signal).catch(() => null), // an older release does not know it
     get("v1/attention", { job: name }, signal).catch(() => []), // likewise
   ]);
