@@ -138,3 +138,26 @@ func TestARenameReachesFailuresThatAreSetAside(t *testing.T) {
 		t.Errorf("the failure is one of %q", name)
 	}
 }
+
+func TestABackupFromBeforeARenameRepeatsNoDueTime(t *testing.T) {
+	s := busy(t)
+	backup := written(s.state, 1000)
+	s.do(t, fmt.Sprint("raise-version ", versionRename), "at 1h", "fire hourly fires=1h next=2h on=m1")
+	begins(t, s.rename(t, nil, "hourly", "renamed"), "done")
+	if got, _ := restored(t, backup, s.state, false); !slices.Contains(ahead(got), "hourly from 02:00") {
+		t.Errorf("it runs %q", ahead(got))
+	}
+}
+
+func TestBrokersKnowARenamedJobByItsFirstName(t *testing.T) {
+	s := scripted(t)
+	job := wire.FromJob(orrery.Job{Name: "first", Triggers: []orrery.Trigger{{Kind: orrery.ExecutorNATS, Options: map[string]string{"subject": "a"}}}})
+	begins(t, s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: job}}}), "done")
+	since := s.state.Watches()[0].Watch.SinceNs
+	s.run("at 1h")
+	s.rename(t, nil, "first", "second")
+	s.rename(t, nil, "second", "third")
+	if w := s.state.Watches()[0].Watch; w.Job != "third" || w.FirstName != "first" || w.SinceNs != since {
+		t.Error(w)
+	}
+}

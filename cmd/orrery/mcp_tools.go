@@ -37,7 +37,7 @@ var tools = []tool{
 	{name: "jobs", command: "job list", flags: "search status scope disabled sort desc", narrow: "set search, status or scope"},
 	{name: "job", command: "job export", job: "name of the job", needs: "job", narrow: "the user can print all of it with orrery job export"},
 	{name: "why", command: "execution why", job: "name of a job, or ID of an execution", flags: "due", needs: "job", narrow: "set job to the ID of one execution"},
-	{name: "logs", command: "logs", job: "name of a job, or a pattern such as backup-*; default: all jobs", flags: "failed since tail timestamps",
+	{name: "logs", command: "logs", job: "name of a job, or a pattern such as backup-*; default: all jobs", flags: "failed since grep tail timestamps",
 		narrow: "set job, failed, since or tail", tail: true},
 	{name: "next", command: "job next", job: "name of a job; or set schedule", flags: "count schedule timezone after", narrow: "lower count"},
 	{name: "rehearse", command: "rehearse --remote", flags: "day from for timezone without fault", stdin: "with", narrow: "shorten for"},

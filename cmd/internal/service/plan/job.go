@@ -168,12 +168,12 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 		versions[i] = api.Version{
 			Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Job: api.FromDomain(job),
 		}
-		if i > 0 {
+		if versions[i].Job.ID = versions[0].Job.ID; i > 0 { // it repeats the name
 			versions[i-1].Changed = api.Differing(versions[i].Job, versions[i-1].Job)
 		}
 	}
 	for i := range versions { // otherwise restoring one from before a rename would create another job
-		versions[i].Job.ID, versions[i].Job.Name = versions[0].Job.ID, versions[0].Job.Name
+		versions[i].Job.Name = versions[0].Job.Name
 	}
 	return versions, nil
 }

@@ -110,7 +110,7 @@ export function open(page) {
     searching.abort();
     searching = new AbortController();
     show(bar, pastFilter(page, query));
-    show(matches, text && search(text, filterOf(query), searching.signal));
+    matches.replaceChildren(text ? search(text, filterOf(query), searching.signal) : ""); // show would copy a view that is still being filled
     list.node.hidden = Boolean(text);
   }
 

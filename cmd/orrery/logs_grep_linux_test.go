@@ -1,0 +1,13 @@
+package main
+
+import "testing"
+
+func TestAFailureIsFoundInTheMiddleOfARetriedRun_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: billing, schedule: "@manually", retries: 1, history: 2, command: "seq 5000; test -e DIR/tried || { touch DIR/tried; echo Error: timeout >&2; seq 5000; exit 1; }"}`)
+	s.do("job run billing --wait")
+	s.do("logs --grep error: -i --ids", `(?m)^billing 1 \| Error: timeout$`, "searched 1 of 1 executions, found 1 lines in 1")
+	s.do("job run billing --wait")
+	s.do("job run billing --wait")
+	s.do("logs --since 7d --grep Error", "found 0 lines", "the history is complete only since")
+}
