@@ -7,6 +7,7 @@ import { team } from "../navigation.js";
 import { plain } from "../output/ansi.js";
 import { badge, executionAddress, jobAddress, time } from "../parts.js";
 import { plural, when } from "../time.js";
+import { warnings } from "./cut.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
@@ -24,12 +25,14 @@ const atOnce = 4;
  */
 export function search(text, filter, signal) {
   const grep = text.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&");
-  const title = h("h1"), warnings = h("div"), found = h("ul", { class: "rows" });
+  const title = h("h1"), notes = h("div"), found = h("ul", { class: "rows" });
   const button = h("button", { class: "small", onclick: () => (running ? running.abort() : run()) });
   /** @type {Execution[]} listed, and not searched yet */
   const waiting = [];
   /** @type {string[]} */
   const gaps = [];
+  /** @type {Set<string>} of the lists */
+  const warned = new Set();
   /** @type {string | null} where the list continues; null: it has ended */
   let before = "";
   /** @type {AbortController | null} */
@@ -41,9 +44,9 @@ export function search(text, filter, signal) {
     show(title, `${running ? "Searching: found" : "Found"} in ${hits} of ${more ? "the latest " : ""}${plural(searched, "execution")}${more && reached ? `, back to ${when(new Date(reached))}` : ""}`);
     show(button, running ? "Stop" : "Search older ones");
     button.hidden = !running && !more;
-    show(warnings, mistakes(problem ? [problem] : []), mistakes([
+    show(notes, mistakes(problem ? [problem] : []), mistakes([
       ...completeSince && (!more || Date.parse(reached) < Date.parse(completeSince)) ? [`The history is complete only since ${when(new Date(completeSince))}.`] : [],
-      ...gaps.slice(0, 5), ...gaps.length > 5 ? [`The output of ${plural(gaps.length - 5, "more attempt")} is incomplete too.`] : [],
+      ...warned, ...gaps.slice(0, 5), ...gaps.length > 5 ? [`The output of ${plural(gaps.length - 5, "more attempt")} is incomplete too.`] : [],
     ], "odd"));
   }
 
@@ -68,6 +71,7 @@ export function search(text, filter, signal) {
   async function list(stop) {
     const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, scope: team(), skipped: "false", limit: 200, before, output_size_limit: 1 }, signal: stop });
     waiting.push(...data);
+    for (const warning of warnings(headers)) warned.add(warning);
     before = headers.get("X-Orrery-More");
     completeSince = headers.get("X-Orrery-Complete-Since") ?? "";
   }
@@ -110,7 +114,7 @@ export function search(text, filter, signal) {
 
   signal.addEventListener("abort", () => running?.abort());
   run();
-  return h("div", { class: "output-search" }, h("header", null, title, button), warnings, found);
+  return h("div", { class: "output-search" }, h("header", null, title, button), notes, found);
 }
 
 /**
