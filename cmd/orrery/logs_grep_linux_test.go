@@ -11,3 +11,14 @@ func TestAFailureIsFoundInTheMiddleOfARetriedRun_long(t *testing.T) {
 	s.do("job run billing --wait")
 	s.do("logs --since 7d --grep Error", "found 0 lines", "the history is complete only since")
 }
+
+func TestOutputIsFoundInTheArchiveAfterARename_long(t *testing.T) {
+	s := newSession(t)
+	s.do("archive set file://" + t.TempDir())
+	s.apply(`{name: billing, schedule: "@manually", history: 1, command: "seq 5000; echo ERROR $ORRERY_JOB; seq 5000"}`)
+	s.do("job run billing --wait")
+	s.do("job run billing --wait")
+	s.do("archive flush")
+	s.do("job rename billing invoices")
+	s.do("logs invoices --since 7d --grep ERROR --ids", `billing 1 \| ERROR billing`, `invoices 2 \| ERROR billing`, "found 2 lines in 2")
+}
