@@ -62,7 +62,7 @@ func followAudit(cmd *cobra.Command, c *client.Client, query client.AuditQuery, 
 // auditAfter returns the entries after an id. The API pages by time, which only roughly follows the ids, so
 // auditAfter asks for more entries until half of them are old.
 func auditAfter(ctx context.Context, c *client.Client, query client.AuditQuery, id uint64) ([]api.AuditRow, error) {
-	for query.Limit = 20; ; query.Limit *= 10 {
+	for query.Limit, query.NoArchive = 20, true; ; query.Limit *= 10 {
 		rows, err := c.Audit(ctx, query)
 		if err != nil {
 			return nil, err

@@ -165,7 +165,7 @@ func TestTheAuditLogContinuesInTheArchive(t *testing.T) {
 	server, worker := serverAndWorker(t, bucket.Location)
 	for _, r := range []*running{server, worker} {
 		for path, want := range map[string]string{
-			"to=2021-01-01T00:00:00Z&_end=2": "5 4 3 2 1", "job=job1": "4 2", "job=job0&_start=1&_end=3": "3 1", "scope=other&job=job0": "",
+			"to=2021-01-01T00:00:00Z&_end=2": "5 4 3 2 1", "job=job1": "4 2", "job=job0&_start=1&_end=3": "3 1", "scope=other&job=job0": "", "job=job0&archive=false": "",
 		} {
 			if ids, _ := r.listed("/v1/audit?" + path); strings.Join(ids, " ") != want {
 				t.Errorf("%s: got %v, want %s", path, ids, want)

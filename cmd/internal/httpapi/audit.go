@@ -28,16 +28,17 @@ var auditRoutes = []operation{{
 }}
 
 type auditParams struct {
-	Job    string `query:"job" doc:"only actions on this job"`
-	Who    string `query:"who" doc:"only actions of this person or token"`
-	Before int    `query:"before" doc:"only entries with a lower id. Where the log continues in the archive, the header X-Orrery-More has the value for the next page"`
+	Job     string `query:"job" doc:"only actions on this job"`
+	Who     string `query:"who" doc:"only actions of this person or token"`
+	Before  int    `query:"before" doc:"only entries with a lower id. Where the log continues in the archive, the header X-Orrery-More has the value for the next page"`
+	Archive *bool  `query:"archive" doc:"newest first: continue in the archive where the state ends; the default"`
 	createdParams
 	listParams
 }
 
 func listAudit(c *call, q auditParams) error {
 	request := &orrerypb.ListAuditRequest{Job: q.Job, Who: q.Who, FromNs: wire.Nanos(q.From.Time), ToNs: wire.Nanos(q.To.Time), Ascending: !q.descending("DESC")}
-	page, err := c.client().AuditWithArchive(request, q.page(), uint64(q.Before))
+	page, err := c.client().AuditPage(request, q.page(), uint64(q.Before), valueOr(q.Archive, true))
 	if page.More != 0 {
 		c.w.Header().Set(headerMore, api.FormatID(page.More))
 	}

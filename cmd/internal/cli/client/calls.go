@@ -461,9 +461,10 @@ func (c *Client) PauseWrites(ctx context.Context, paused bool) error {
 
 // AuditQuery selects audit rows. The zero value selects all.
 type AuditQuery struct {
-	Job, Who string
-	From, To time.Time
-	Limit    int // 0: all
+	Job, Who  string
+	From, To  time.Time
+	Limit     int  // 0: all
+	NoArchive bool // only what the state has
 }
 
 // Audit returns the audit log, latest first.
@@ -474,6 +475,9 @@ func (c *Client) Audit(ctx context.Context, q AuditQuery) (rows []api.AuditRow, 
 	setFrom(v, q.From)
 	if !q.To.IsZero() {
 		v.Set("to", q.To.UTC().Format(time.RFC3339Nano))
+	}
+	if q.NoArchive {
+		v.Set("archive", "false")
 	}
 	for rows = []api.AuditRow{}; ; {
 		if q.Limit > 0 {

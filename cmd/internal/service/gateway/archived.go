@@ -126,14 +126,14 @@ type AuditPage struct {
 	More  uint64 // the value of before with which the archive continues; 0: it does not, or the state has more
 }
 
-// AuditWithArchive is [Client.Audit] for entries whose ids are below before, unless that is 0. In descending order, it
-// continues in the archive where the state ends, and warns of what cannot be read there.
-func (c *Client) AuditWithArchive(r *orrerypb.ListAuditRequest, p Range, before uint64) (page AuditPage, err error) {
+// AuditPage is [Client.Audit] for entries whose ids are below before, unless that is 0. With archived, and in descending
+// order, it continues in the archive where the state ends, and warns of what cannot be read there.
+func (c *Client) AuditPage(r *orrerypb.ListAuditRequest, p Range, before uint64, archived bool) (page AuditPage, err error) {
 	state, err := c.Archive()
 	if err != nil {
 		return page, err
 	}
-	continues, read := state != nil && !r.Ascending, All
+	continues, read := archived && state != nil && !r.Ascending, All
 	if before == 0 && !continues {
 		page.Rows, page.Total, err = c.Audit(r, p)
 		return page, err
