@@ -179,3 +179,21 @@ func TestTheAuditLogContinuesInTheArchive(t *testing.T) {
 		t.Errorf("got %+v, %v", all, err)
 	}
 }
+
+func TestRunsThatARestoreUndidAreStillListed(t *testing.T) {
+	t.Parallel()
+	r := start(t, devConfig(t))
+	r.must("PUT", "/v1/archive", map[string]string{"url": "file://" + t.TempDir()})
+	r.must("POST", "/v1/jobs", shell("billing", "@manually", "true"))
+	first := r.runToEnd("billing")
+	snapshot := []byte(r.must("GET", "/v1/snapshot", nil))
+	undone := r.runToEnd("billing")
+	r.flushArchive()
+	r.restore(snapshot, false)
+	want := []string{r.runToEnd("billing"), undone, first}
+	for _, path := range []string{"/v1/executions?limit=2", "/v1/jobs/billing/executions?limit=2"} {
+		if ids, _ := r.listed(path); !slices.Equal(ids, want) {
+			t.Errorf("%s lists %v, want %v", path, ids, want)
+		}
+	}
+}

@@ -3,8 +3,10 @@ package archive_test
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -13,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -246,4 +249,40 @@ func TestAGapAndABucketThatIsAwayAreSaid(t *testing.T) {
 	if p := archive.NewReader(server.Bucket).Finish(t.Context(), s, 0); !slices.Equal(idsOf(p.Rows), []uint64{2}) || !strings.Contains(fmt.Sprint(p.Warnings()), "cannot be read, so older history is missing: read s3://history/prod/runs/index: access denied") {
 		t.Errorf("got %v and %q", idsOf(p.Rows), p.Warnings())
 	}
+}
+
+// hanging is a bucket whose reads last until their context ends, as long as hangs is set.
+type hanging struct {
+	archive.Bucket
+	hangs bool
+}
+
+func (h *hanging) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if h.hangs {
+		<-ctx.Done()
+	}
+	return h.Bucket.Get(ctx, name)
+}
+
+func TestOnlyOneOfSeveralReadersWaitsForAHangingBucket(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		b := &hanging{Bucket: openFolder(t, dir)}
+		write(t, b, ended(1, 1, "a", march, march, ""))
+		reader := archive.NewReader(b)
+		read := func() archive.Page { return reader.Finish(t.Context(), archive.NewSearch(archive.Query{Limit: 1}), 0) }
+		b.hangs = true
+		began := time.Now()
+		for range 3 {
+			wantError(t, read().Away, orrery.Unavailable, "no answer within 5s")
+		}
+		if took := time.Since(began); took != 5*time.Second {
+			t.Errorf("three searches took %v", took)
+		}
+		b.hangs = false
+		time.Sleep(15 * time.Second)
+		if p := read(); len(p.Rows) != 1 || p.Away != nil {
+			t.Errorf("afterwards: %d rows, %v", len(p.Rows), p.Away)
+		}
+	})
 }
