@@ -125,7 +125,9 @@ func TestPagesHaveTheLatestRowOfEachExecutionOnce(t *testing.T) {
 		rest = rest[n:]
 	}
 	outputIs := func(text string) func(*orrerypb.ArchiveRow) bool {
-		return func(r *orrerypb.ArchiveRow) bool { return string(r.GetExecution().Slots[0].Attempts[0].Result.Output) == text }
+		return func(r *orrerypb.ArchiveRow) bool {
+			return string(r.GetExecution().Slots[0].Attempts[0].Result.Output) == text
+		}
 	}
 	check := func(t *testing.T) {
 		reader := archive.NewReader(b)

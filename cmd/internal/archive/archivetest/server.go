@@ -36,7 +36,7 @@ type Server struct {
 
 	mu      sync.Mutex
 	resumed chan struct{} // nil unless it hangs
-	waiting []string // the paths of the requests that hang
+	waiting []string      // the paths of the requests that hang
 	refusal int
 }
 
