@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -91,12 +90,6 @@ func (d *daysFlag) Set(text string) error {
 		return errors.New("expected a duration such as 90m, 8h or 7d")
 	}
 	return nil
-}
-
-// sinceFlag adds --since, which limits a list to a recent period. 0 means no limit.
-func sinceFlag(f *pflag.FlagSet, since *time.Duration, usage string) {
-	f.Var((*daysFlag)(since), "since", usage+" within this duration, such as 12h or 7d")
-	f.Lookup("since").DefValue = ""
 }
 
 // shortDuration formats a duration without zero units: 7d, 1h, 90m.
