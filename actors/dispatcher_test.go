@@ -73,6 +73,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.defineShop("shop")
 	k.forget()
+	k.give(Happened{Archives: true})
 	parents := []*orrerypb.Parent{{Job: "first", Execution: 6, Outcome: uint32(orrery.OutcomeFailed), Output: []byte("output")}}
 	k.d.sendRun(&attempt{
 		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1", incarnation: 1, restartable: true,

@@ -102,6 +102,8 @@ var limits = []struct {
 	{"of one attempt", "cmd/internal/executor/spool", "maxAttempt", inBytes},
 	{"of all attempts", "cmd/internal/executor/spool", "maxTotal", inBytes},
 	{"age", "cmd/internal/executor/spool", "maxAge", inTime},
+	{"unsent outputs", "cmd/internal/executor/offload", "maxWaiting", inNumbers},
+	{"copies of archived output", "cmd/internal/executor/offload", "maxCopiedBytes", inBytes},
 	{"in the record", "internal/execution", "MaxOutputTail", inBytes},
 	{"passed to the children", "internal/execution", "MaxChainOutput", inBytes},
 	{"in the agent's log", "cmd/internal/executor/processor", "MaxOutput", inBytes},

@@ -159,6 +159,8 @@ func (m *member) stop() {
 	case "end":
 		m.endAttempts()
 		m.awaitOutput(lastOutputTimeout)
+	default:
+		m.await("the output of ended attempts to reach the archive", min(lastOutputTimeout, m.cfg.StopTimeout), func() bool { return m.outputs.sender.Backlog().Waiting == 0 })
 	}
 }
 

@@ -37,8 +37,8 @@ func (m *member) openOutputs(context.Context) (err error) {
 	m.outputs.sender, err = offload.NewSender(offload.SenderConfig{
 		Member: m.name, Dir: notes, Spool: m.executor.Spool(), Archive: objects, Every: m.cfg.SpoolSendEvery, Log: m.logger("archive"),
 	})
-	if err != nil {
-		return err
+	if err != nil { // jobs do not depend on the archive
+		m.log.Warn("cannot read which output was not sent before the restart: it will not reach the archive", "error", err)
 	}
 	for _, p := range m.found {
 		m.outputs.started(p.Run, time.Time{})
@@ -46,8 +46,8 @@ func (m *member) openOutputs(context.Context) (err error) {
 			m.outputs.observe(actors.ProcessEnded{Fence: orrery.Fence(p.Run.GetAttempt().GetFence()), Result: *p.Ended})
 		}
 	}
-	m.outputs.reader, err = offload.NewReader(filepath.Join(m.cfg.DataDir, "archived"), objects)
-	return err
+	m.outputs.reader = offload.NewReader(filepath.Join(m.cfg.DataDir, "archived"), objects)
+	return nil
 }
 
 func (o *outputs) started(run *orrerypb.RunAttempt, since time.Time) {
@@ -81,7 +81,7 @@ func (s archivingSupervisor) Start(p actors.StartProcess) {
 // sent reports whether the archive has all output, and no attempt that runs will add any.
 func (o *outputs) sent() bool { return o.sender.Backlog().Open == 0 }
 
-// lastOutputTimeout is how long a member that has ended its attempts waits for their output: enough if the archive is
+// lastOutputTimeout is how long a member that does not wait for its attempts waits for output: enough if the archive is
 // well.
 const lastOutputTimeout = 3 * time.Second
 

@@ -154,11 +154,7 @@ func (w *world) zcat() string {
 	return string(text)
 }
 
-func (w *world) reader() *Reader {
-	r, err := NewReader(filepath.Join(w.dir, "copies"), w.archive)
-	w.must(err)
-	return r
-}
+func (w *world) reader() *Reader { return NewReader(filepath.Join(w.dir, "copies"), w.archive) }
 
 // read returns the archived text, and what is missing.
 func (w *world) read(tail string) (text, missing string) {

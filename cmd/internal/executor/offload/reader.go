@@ -18,7 +18,8 @@ import (
 
 const (
 	// A page reads a long output in many ranges, so the latest copies are kept: a few of the longest outputs.
-	maxCopies, maxCopiedBytes = 32, 256 << 20
+	maxCopies      = 32
+	maxCopiedBytes = 256 << 20
 
 	// maxCopy bounds one copy in bytes, whatever the archive holds. It is twice what a spool keeps of an attempt.
 	maxCopy = 128 << 20
@@ -38,8 +39,9 @@ type Reader struct {
 }
 
 // NewReader returns a reader that keeps copies in dir. It deletes what is there.
-func NewReader(dir string, archive Objects) (*Reader, error) {
-	return &Reader{dir: dir, archive: archive, turns: make(chan struct{}, parallel)}, os.RemoveAll(dir)
+func NewReader(dir string, archive Objects) *Reader {
+	_ = os.RemoveAll(dir) // what stays only takes space
+	return &Reader{dir: dir, archive: archive, turns: make(chan struct{}, parallel)}
 }
 
 // Output is a local copy of what the archive has of one attempt's output. Close it when done.

@@ -62,7 +62,7 @@ type attempt struct {
 func (a *attempt) runs() bool { return !a.due.IsZero() }
 
 // NewSender returns a sender that continues where an earlier one has stopped. The attempts of that one count as ended,
-// except those that are passed to Started before Run.
+// except those that are passed to Started before Run. An error says that its notes cannot be read; the sender works anyway.
 func NewSender(cfg SenderConfig) (*Sender, error) {
 	notes, err := readNotes(cfg.Dir)
 	s := &Sender{cfg: cfg, wake: make(chan struct{}, 1), attempts: map[orrery.AttemptID]*attempt{}}
