@@ -170,3 +170,22 @@ func TestExecutionsAreNarrowedByDateAndKey(t *testing.T) {
 		}
 	}
 }
+
+// The first time that a history is full, each server reads all of it.
+func BenchmarkRankingAHistoryOf100000(b *testing.B) {
+	s := newScript()
+	defer s.state.Close()
+	s.run(fmt.Sprint("raise-version ", Version))
+	s.run("put a")
+	s.runs("a", 1, "ok")
+	s.within(func(c *transaction) {
+		x := loadExecution(c.t, 1)
+		for ; x.Id <= 100_000; x.Id++ {
+			x.Uid = x.Id % 1000
+			c.t.put(execKey(x.Id), encode(x))
+		}
+	})
+	for b.Loop() {
+		s.state.kv.view(func(t *tx) { newLedger(t, routineTable).longest(func(string) bool { return true }) })
+	}
+}

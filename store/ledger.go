@@ -13,7 +13,8 @@ type ledger struct {
 	table    *table
 	accounts map[string]*account // by owner; none is empty
 
-	ranks map[string]*btree.Set[string] // if the table is ranked: by scope, the number of each owner's rows and its name
+	// ranks has, by scope, the number of each owner's rows followed by its name. It is nil until [ledger.longest] is called.
+	ranks map[string]*btree.Set[string]
 }
 
 // A table is some of the records in a key space.
@@ -21,9 +22,6 @@ type table struct {
 	space string
 	read  func(key, value string) (r row, belongs bool)
 }
-
-// isRanked reports whether the ledger can name the owner with most rows. Each owner is then a number and a scope.
-func (l *ledger) isRanked() bool { return l.table == routineTable }
 
 // row is what a ledger knows of a record.
 type row struct {
@@ -51,7 +49,7 @@ func (t *tx) ledger(of *table) *ledger {
 }
 
 func newLedger(t *tx, of *table) *ledger {
-	l := &ledger{table: of, accounts: map[string]*account{}, ranks: map[string]*btree.Set[string]{}}
+	l := &ledger{table: of, accounts: map[string]*account{}}
 	t.scan(of.space, "", func(key, value string) bool {
 		l.enter(key, value, 1)
 		return true
@@ -78,7 +76,7 @@ func (l *ledger) enter(key, value string, sign int64) {
 		a = new(account)
 		l.accounts[r.owner] = a
 	}
-	if l.isRanked() {
+	if l.ranks != nil {
 		l.rerank(r.owner, a.rows, a.rows+sign)
 	}
 	a.rows, a.size = a.rows+sign, a.size+sign*r.size
@@ -106,8 +104,14 @@ func (l *ledger) rerank(owner string, from, to int64) {
 	}
 }
 
-// longest returns the account with most rows in some scopes of a ranked table, or nil.
+// longest returns the account with most rows in some scopes, or nil. The table's owners must be a number followed by a scope.
 func (l *ledger) longest(includes func(scope string) bool) *account {
+	if l.ranks == nil {
+		l.ranks = map[string]*btree.Set[string]{}
+		for owner, a := range l.accounts {
+			l.rerank(owner, 0, a.rows)
+		}
+	}
 	most := ""
 	for scope, rank := range l.ranks {
 		if last, _ := rank.Max(); last > most && includes(scope) {

@@ -118,12 +118,27 @@ var (
 // routineTable has the closed executions that are no failure, miss or repair, by job and scope. Skips count as older
 // than all runs.
 var routineTable = &table{execSpace, func(key, value string) (row, bool) {
-	outcome := uint32(peekNumber(value, executionOutcome))
-	if outcome == 0 || isNotable(outcome, peekNumber(value, executionMissed) != 0, uint32(peekNumber(value, executionCause))) {
+	var uid, outcome, missed, cause uint64
+	var scope string
+	for f := (field{}); value != ""; { // in one pass: a full history has a million records
+		switch f, value = nextField(value); f.at {
+		case executionUID:
+			uid = f.number
+		case executionOutcome:
+			outcome = f.number
+		case executionMissed:
+			missed = f.number
+		case executionCause:
+			cause = f.number
+		case executionScope:
+			scope = f.bytes
+		}
+	}
+	if outcome == 0 || isNotable(uint32(outcome), missed != 0, uint32(cause)) {
 		return row{}, false
 	}
 	age := ifElse(orrery.Outcome(outcome) == orrery.OutcomeSkipped, "0", "1") + key[len(execSpace):]
-	return row{number(peekNumber(value, executionUID)) + peekBytes(value, executionScope), 1, age}, true
+	return row{number(uid) + scope, 1, age}, true
 }}
 
 // nextRoutine returns the row of routineTable that a full history drops instead of an execution, or "": the oldest of
