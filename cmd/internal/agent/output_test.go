@@ -70,6 +70,9 @@ func TestOutputIsReadFromTheArchive(t *testing.T) {
 			t.Errorf("%q lacks the beginning: %.300s", query, text)
 		}
 	}
+	if text := r.must("GET", path+"/output/matches?grep=%5E123$", nil); !strings.Contains(text, `"123"`) || strings.Contains(text, "missing") {
+		t.Errorf("a search: %s", text)
+	}
 
 	s3.Refuse(http.StatusForbidden)
 	if text := r.must("GET", path+"/output?follow=true", nil); !strings.Contains(text, "the archive cannot be read") || !strings.Contains(text, `2000\n`) {
