@@ -60,9 +60,8 @@ func TestTheArchiveSurvivesKillsDuringUploads_long(t *testing.T) {
 	sent := c.awaitArchived(stream)
 	c.s3.Hang()
 	c.killDuringUploads(func() {
-		if err := errors.Join(c.worker.PowerLoss(), c.worker.Wipe()); err != nil {
-			t.Fatal(err)
-		}
+		// The job forks all the time, and a process has no marker while it calls exec.
+		c.eventually("the loss of the worker", func() error { return errors.Join(c.worker.PowerLoss(), c.worker.Wipe()) })
 	})
 	text, warning := c.output("stream", stream)
 	archived, _, _ := bytes.Cut(text, []byte("orrery: the archive has no more"))
