@@ -162,7 +162,7 @@ func (l *logsFlags) printOmissions(w io.Writer, list api.ExecutionList) {
 		fmt.Fprintln(w, "not shown: the earlier attempts of executions that were retried (--grep searches them)")
 	}
 	if list.More != 0 {
-		fmt.Fprintf(w, "warning: only the latest %d executions were read; raise --limit, or name a job or a shorter period\n", countExecutions(all))
+		fmt.Fprintf(w, "warning: read only the latest %s; raise --limit, or name a job or a shorter period\n", printer.Plural(countExecutions(all), "execution"))
 	}
 	if since := list.CompleteSince; !since.IsZero() && (list.More == 0 || len(all) == 0 || all[0].CreatedAt.Before(since)) {
 		fmt.Fprintln(w, describeCut(since))

@@ -80,7 +80,7 @@ func (f *follower) grep(all []api.Execution) error {
 		}
 	}
 	progress.Hide()
-	fmt.Fprintf(stderr, "searched %d of %d executions, found %d lines in %d\n", searched, total, lines, matched)
+	fmt.Fprintf(stderr, "searched %d of %s, found %s in %d\n", searched, printer.Plural(total, "execution"), printer.Plural(lines, "line"), matched)
 	return ctx.Err()
 }
 

@@ -65,7 +65,7 @@ func TestLogsSayWhatTheyLack(t *testing.T) {
 	}{
 		"--since 7d":           {"a | ERROR 1.2\na | ERROR 3.1\n", append(lacks, "earlier attempts")},
 		"--grep ERROR":         {"a | ERROR 1.1\na | ERROR 1.2\na | ERROR 3.1\n", append(lacks, "searched 3 of 3 executions, found 3 lines in 2")},
-		"--since 7d --limit 1": {"a | ERROR 3.1\n", []string{"only the latest 1 executions"}},
+		"--since 7d --limit 1": {"a | ERROR 3.1\n", []string{"only the latest 1 execution;"}},
 	} {
 		stdout, stderr, code := run(t, "", append([]string{"logs"}, strings.Fields(flags)...)...)
 		if stdout != want.stdout || code != 0 {

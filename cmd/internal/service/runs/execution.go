@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -42,7 +43,13 @@ func belongsTo(c *gateway.Client, record *orrerypb.ExecutionRecord, job string) 
 		return true
 	}
 	view, err := c.PeekJob(record.GetJobName())
-	return err == nil && view.GetState().GetUid() == record.GetUid() && store.HadName(view.GetState(), job)
+	if err == nil && view.GetState().GetUid() == record.GetUid() {
+		return store.HadName(view.GetState(), job)
+	}
+	// The job is gone with its former names, but lists still have the execution under the one that it ended with.
+	id := record.GetId()
+	page, _ := c.SearchArchive(archive.Query{Jobs: []string{job}, MinID: id, Before: id + 1, Limit: 1})
+	return len(page.Rows) > 0 && page.Rows[0].GetExecution().GetJobName() == job
 }
 
 // Parts returns all parts of an execution with their details or, if id names a part, that one.
