@@ -40,6 +40,11 @@ type archiveLimits struct{ file, outbox int64 }
 // servers must have the same limits.
 func (s *State) LimitArchive(file, outbox int64) { s.archiveLimits = archiveLimits{file, outbox} }
 
+// ArchiveLimits returns the arguments of [State.LimitArchive], or zeros.
+func (s *State) ArchiveLimits() (file, outbox int64) {
+	return s.archiveLimits.file, s.archiveLimits.outbox
+}
+
 func (s *State) fileBytes() int64   { return cmp.Or(s.archiveLimits.file, ArchiveFileBytes) }
 func (s *State) outboxBytes() int64 { return cmp.Or(s.archiveLimits.outbox, ArchiveOutboxBytes) }
 

@@ -35,6 +35,10 @@ type Header struct {
 	Local       bool      `json:"local,omitempty"`  // the member's clock shows local time
 	Masked      bool      `json:"masked,omitempty"`
 	Knobs       []string  `json:"knobs,omitempty"`
+
+	// Only simulated servers have these; see [store.State.LimitArchive].
+	ArchiveFileBytes   int64 `json:"archive_file_bytes,omitempty"`
+	ArchiveOutboxBytes int64 `json:"archive_outbox_bytes,omitempty"`
 }
 
 // preamble starts each part. The number is the format version.

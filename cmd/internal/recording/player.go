@@ -239,6 +239,7 @@ func (p *Part) openState(knobs []string) (state *store.State, err error) {
 	if state, err = store.OpenAs(max(p.Header.Offers, 1)); err != nil {
 		return nil, err
 	}
+	state.LimitArchive(p.Header.ArchiveFileBytes, p.Header.ArchiveOutboxBytes)
 	for _, knob := range slices.Concat(p.Header.Knobs, knobs) {
 		if store.Knobs.Has(knob) {
 			state.Mutate(knob)
