@@ -78,14 +78,16 @@ func TestReferenceHasDefaults(t *testing.T) {
 
 func TestReleasedCommandsExist(t *testing.T) { released.Commands(t, rootCommand()) }
 
-// validExamples returns the definitions in a page of the docs, which must be valid together.
-func validExamples(t *testing.T, name string) (all string) {
-	page, err := os.ReadFile("../../docs/" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		all += "---\n" + block[1]
+// validExamples returns the definitions in these pages of the docs, which must be valid together.
+func validExamples(t *testing.T, names ...string) (all string) {
+	for _, name := range names {
+		page, err := os.ReadFile("../../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+			all += "---\n" + block[1]
+		}
 	}
 	if stdout, stderr, code := run(t, all, "job", "validate", "-f", "-"); code != exitOK || !strings.Contains(stdout, "report") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
@@ -93,11 +95,13 @@ func validExamples(t *testing.T, name string) (all string) {
 	return all
 }
 
-func TestRunsExamplesAreValid(t *testing.T) { validExamples(t, "runs.md") }
+func TestParameterExamplesAreValid(t *testing.T) {
+	validExamples(t, "parameters.md", "triggers.md", "resources.md")
+}
 
 // The first example moves a run as the page says.
-func TestTimeExamplesAreValid(t *testing.T) {
-	all := validExamples(t, "time.md")
+func TestCalendarExamplesAreValid(t *testing.T) {
+	all := validExamples(t, "calendars.md", "pauses.md", "dates.md", "dependencies.md")
 	stdout, stderr, _ := run(t, all, "job", "next", "invoices", "-f", "-", "--after", "2027-05-01T00:00", "-n", "1")
 	if !strings.Contains(stdout, "Fri 2027-05-07 08:00") || !strings.Contains(stdout, "instead of Thu (Ascension)") {
 		t.Errorf("%s%s", stdout, stderr)
