@@ -96,7 +96,7 @@ func validExamples(t *testing.T, names ...string) (all string) {
 }
 
 func TestParameterExamplesAreValid(t *testing.T) {
-	validExamples(t, "parameters.md", "triggers.md", "resources.md")
+	validExamples(t, "concepts.md", "parameters.md", "triggers.md", "resources.md")
 }
 
 // The first example moves a run as the page says.
