@@ -1,32 +1,27 @@
 package executor_test
 
 import (
-	"archive/tar"
 	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"debug/elf"
 	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"github.com/google/go-containerregistry/pkg/registry"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/podmantest"
 )
 
 // engine is Docker or Podman, with two registries on loopback. Both have the image busybox. A pull
@@ -41,7 +36,7 @@ type engine struct {
 func eachEngine(t *testing.T, tests map[string]func(*testing.T, *engine)) {
 	longtest.Only(t)
 	t.Parallel()
-	for name, start := range map[string]func(*testing.T) string{"Docker": findDocker, "Podman": startPodman} {
+	for name, start := range map[string]func(*testing.T) string{"Docker": findDocker, "Podman": podmantest.Start} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := &engine{socket: start(t)}
@@ -63,50 +58,6 @@ func findDocker(t *testing.T) (socket string) {
 	if status, _ := e.ask("GET", "/_ping"); status != http.StatusOK {
 		longtest.Missing(t, "docker", "no answer at "+e.socket)
 	}
-	return e.socket
-}
-
-func startPodman(t *testing.T) (socket string) {
-	if _, err := exec.LookPath("podman"); err != nil {
-		longtest.Missing(t, "podman", err)
-	}
-	longtest.NeedRoot(t)
-	dir, err := os.MkdirTemp("", "podman") // Podman limits the length of its paths
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command("podman", "--root", dir+"/root", "--runroot", dir+"/run", "--tmpdir", dir+"/tmp", "--storage-driver", "vfs",
-		"--cgroup-manager", "cgroupfs", "--events-backend", "file", "system", "service", "--time", "0", "unix://"+dir+"/socket")
-	cmd.Dir, cmd.Env = dir, os.Environ()
-	for variable, content := range map[string]string{
-		// By default, Podman raises these limits, which needs CAP_SYS_RESOURCE.
-		"CONTAINERS_CONF":            "[containers]\ndefault_ulimits = ['nofile=1024:1024', 'nproc=1024:1024']\nlog_driver = 'k8s-file'\n",
-		"CONTAINERS_REGISTRIES_CONF": "[[registry]]\nlocation = '127.0.0.1'\ninsecure = true\n",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, variable), []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		cmd.Env = append(cmd.Env, variable+"="+filepath.Join(dir, variable))
-	}
-	platform.KillWithParent(cmd)
-	exited := make(chan struct{})
-	started := make(chan error)
-	go func() {
-		runtime.LockOSThread() // the service dies with this thread
-		defer close(exited)
-		started <- cmd.Start()
-		_ = cmd.Wait()
-	}()
-	if err := <-started; err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		<-exited
-		os.RemoveAll(dir)
-	})
-	e := engine{socket: dir + "/socket"}
-	eventually(t, "Podman's service", func() bool { status, _ := e.ask("GET", "/_ping"); return status == http.StatusOK })
 	return e.socket
 }
 
@@ -137,7 +88,7 @@ func (e *engine) startRegistries(t *testing.T) {
 		push("POST", "/v2/busybox/blobs/uploads/?digest="+digest, kind, content)
 		return fmt.Sprintf(`{"mediaType": %q, "digest": %q, "size": %d}`, kind, digest, len(content))
 	}
-	layer := busyboxLayer(t)
+	layer := podmantest.BusyboxLayer(t, nil)
 	for tag, entrypoint := range map[string]string{"latest": `["/bin/busybox"]`, "echo": `["/bin/busybox", "echo", "got"]`, "bare": "null"} {
 		config := fmt.Sprintf(`{"os": "linux", "architecture": %q, "author": %q, "rootfs": {"type": "layers", "diff_ids": ["sha256:%x"]},
 		"config": {"Entrypoint": %s, "Cmd": ["echo", "the default"], "Env": ["PATH=/bin"]}}`, runtime.GOARCH, rand.Text(), sha256.Sum256(layer), entrypoint)
@@ -166,24 +117,6 @@ func (e *engine) startRegistries(t *testing.T) {
 		return server.Listener.Addr().String()
 	}
 	e.registry, e.private = serve(false), serve(true)
-}
-
-// busyboxLayer returns an archive with a static busybox.
-func busyboxLayer(t *testing.T) []byte {
-	path, _ := exec.LookPath("busybox")
-	program, _ := os.ReadFile(path)
-	if f, err := elf.NewFile(bytes.NewReader(program)); err != nil || f.Section(".interp") != nil {
-		longtest.Missing(t, "busybox", "apt-get install busybox-static")
-	}
-	var layer bytes.Buffer
-	w := tar.NewWriter(&layer)
-	_ = w.WriteHeader(&tar.Header{Name: "bin/busybox", Mode: 0o755, Size: int64(len(program))})
-	_, _ = w.Write(program)
-	for _, name := range []string{"sh", "cat", "sleep", "id", "touch", "tail", "seq", "mkfifo"} {
-		_ = w.WriteHeader(&tar.Header{Name: "bin/" + name, Typeflag: tar.TypeSymlink, Linkname: "busybox"})
-	}
-	_ = w.Close()
-	return layer.Bytes()
 }
 
 // proxy is a socket that leads to an engine, unless it is away.

@@ -1,0 +1,2 @@
+// Package podmantest gives a test its own container engine, on Linux.
+package podmantest
