@@ -4,7 +4,7 @@
 # run a throwaway server on loopback, ready in a second; nothing is kept
 #dev: false
 
-# vote, store the state and be able to lead; without it the member only runs jobs
+# vote, store the state and be able to lead; without it the member is a worker, which only runs jobs
 #server: false
 
 # ---- This member

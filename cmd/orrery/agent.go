@@ -19,8 +19,8 @@ func agentCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "agent",
 		Short: "Run a cluster member",
-		Long: "Run a cluster member. Every member runs jobs; with --server it also votes and stores the cluster's\n" +
-			"state.\n\n" +
+		Long: "Run a cluster member. With --server it is a server, which votes, stores the cluster's state and runs\n" +
+			"jobs. Without it, it is a worker, which only runs jobs.\n\n" +
 			"SIGTERM and Ctrl-C stop the agent gracefully. SIGHUP and `orrery reload` reload its configuration.\n" +
 			"Every flag is also a configuration key and an environment variable: --log-level is log-level and\n" +
 			"ORRERY_LOG_LEVEL. Flags that only Dkron uses are accepted and ignored.",

@@ -72,7 +72,7 @@ func TestEachCommandRunsInTheSandbox_long(t *testing.T) {
 		opened int64 // at least
 		out    string
 	}{
-		"run":              {args: []string{"run", tiny}, opened: 1, out: "testdata/tiny  seed 1, 1 server, 1 agent, in the sandbox\n"},
+		"run":              {args: []string{"run", tiny}, opened: 1, out: "testdata/tiny  seed 1, 1 server, 1 worker, in the sandbox\n"},
 		"run twice":        {args: []string{"run", tiny, "--twice"}, opened: 2, out: "the second run has the same trace"},
 		"the line again":   {args: []string{"run", missed}, code: exitBroken, opened: 1, out: "reproduce: go run ./cmd/sim run testdata/folder/below/missed --seed 1 --engine sandbox\n"},
 		"run for machines": {args: []string{"run", tiny, "--format", "json"}, opened: 1, out: `"engine":"sandbox"`},
@@ -121,7 +121,7 @@ func TestExcludedScenarios(t *testing.T) {
 		"every named one is reported": {args: []string{"run", a, dir + "/b"}, code: exitUsage, err: "b.scenario:3: not for"},
 		"named to trace":              {args: []string{"trace", a}, code: exitUsage, err: why},
 		"named to compare with":       {args: []string{"diff", dir + "/c", a}, code: exitUsage, err: why},
-		"some of a folder":            {args: []string{"run", dir}, out: "c  seed 1, 1 server, 0 agents, in the sandbox", err: "compiling the guest\n2 scenarios skipped: not supported by the sandbox; name one to see why\n"},
+		"some of a folder":            {args: []string{"run", dir}, out: "c  seed 1, 1 server, 0 workers, in the sandbox", err: "compiling the guest\n2 scenarios skipped: not supported by the sandbox; name one to see why\n"},
 		"of a set":                    {args: []string{"run", a, dir + "/c", "--set", "smoke"}, out: "c  seed 1", err: "compiling the guest\n"},
 		"to explore":                  {args: []string{"explore", dir, "--out", ""}, out: "\n1 run in ", err: "2 scenarios skipped"},
 		"to cover":                    {args: []string{"coverage", dir}, out: "1 run: ", err: "2 scenarios skipped"},

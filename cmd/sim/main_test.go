@@ -46,7 +46,7 @@ func TestExitCodesAndOutput(t *testing.T) {
 		"which release it is":                     {args: []string{"version"}, out: "sim "},
 		"the same by a flag":                      {args: []string{"--version"}, out: "sim "},
 		"a run that keeps its promises":           {args: []string{"run", tiny}, out: "kept: "},
-		"a file by its whole name":                {args: []string{"run", tiny + extension, "--seed", "3"}, out: "testdata/tiny  seed 3, 1 server, 1 agent"},
+		"a file by its whole name":                {args: []string{"run", tiny + extension, "--seed", "3"}, out: "testdata/tiny  seed 3, 1 server, 1 worker"},
 		"the greatest seed":                       {args: []string{"run", tiny, "--seed", "18446744073709551615"}, out: "seed 18446744073709551615"},
 		"standard input":                          {args: []string{"run", "-"}, in: "members 1 server\nlasts 1s\npromise calm within 1s of heal", out: "standard input  seed 1"},
 		"twice":                                   {args: []string{"run", tiny, "--twice"}, out: "the second run has the same trace\n"},
@@ -63,7 +63,7 @@ func TestExitCodesAndOutput(t *testing.T) {
 		"a scenario named twice runs once":        {args: []string{"check", folder, folder + "/caught", folder + "/caught.scenario"}, out: "2 scenarios, no errors"},
 		"machines hear of all seeds by the side":  {args: []string{"run", folder + "/below/missed", "--format", "json", "--seeds", "1..2"}, code: 1, out: `"kept":false`, err: "NOT CAUGHT with any of 2 seeds"},
 
-		"list":                  {args: []string{"list", folder}, out: "testdata/folder/caught        1 server  0 agents  10s    A failed attempt is always followed by another.\n"},
+		"list":                  {args: []string{"list", folder}, out: "testdata/folder/caught        1 server  0 workers  10s    A failed attempt is always followed by another.\n"},
 		"list shows sets":       {args: []string{"list", tiny}, out: "20s  smoke, faults  A cluster of one.\n"},
 		"list joins lines":      {args: []string{"list", tiny}, out: "A cluster of one.\n"},
 		"list shows all it can": {args: []string{"list", tiny, "none"}, code: 2, out: "testdata/tiny", err: "none: no such scenario"},

@@ -51,7 +51,7 @@ func (p *textPrinter) begin(jobs []job) {
 
 func (p *textPrinter) header(j job) {
 	s := j.scenario
-	fmt.Fprintf(p.w, "%s  seed %d, %s, %s%s\n", title(s), j.seed, printer.Plural(s.Members.Servers, "server"), printer.Plural(s.Members.Agents, "agent"), j.runner.where())
+	fmt.Fprintf(p.w, "%s  seed %d, %s, %s%s\n", title(s), j.seed, printer.Plural(s.Members.Servers, "server"), printer.Plural(s.Members.Agents, "worker"), j.runner.where())
 	for line := range strings.Lines(s.About) {
 		fmt.Fprintf(p.w, "  %s\n", strings.TrimSuffix(line, "\n"))
 	}

@@ -252,7 +252,7 @@ func listCommand() *cobra.Command {
 			scenarios, err := loadSet(args, set, cmd.InOrStdin())
 			t := printer.Table{NoTruncate: true}
 			for _, s := range scenarios {
-				t.Add(title(s), printer.Plural(s.Members.Servers, "server"), printer.Plural(s.Members.Agents, "agent"), s.Lasts, strings.Join(s.Sets, ", "), firstSentence(s))
+				t.Add(title(s), printer.Plural(s.Members.Servers, "server"), printer.Plural(s.Members.Agents, "worker"), s.Lasts, strings.Join(s.Sets, ", "), firstSentence(s))
 			}
 			err = errors.Join(t.Print(cmd.OutOrStdout()), err)
 			if slices.ContainsFunc(scenarios, isBuiltIn) {

@@ -204,7 +204,7 @@ func newPicture(run Run) *picture {
 // lane is a row of the space-time diagram. The first is for the world.
 type lane struct {
 	Name string `json:"name"`
-	Kind string `json:"kind"` // world, server, agent, client
+	Kind string `json:"kind"` // world, server, worker, client
 	Tags string `json:"tags,omitempty"`
 }
 
@@ -253,7 +253,7 @@ func lanesOf(h *promise.History, records []sim.Record) ([]lane, map[string]int) 
 		}
 	}
 	for _, m := range h.Members {
-		kind := "agent"
+		kind := "worker"
 		if m.Server {
 			kind = "server"
 		}

@@ -425,7 +425,7 @@ func (c *checker) target(f Fault, t Target) {
 	case t == Minority && servers < 3:
 		c.failf(f.Line, "a minority needs 3 servers; the cluster has %s", plural(servers, "server"))
 	case t == AnAgent && agents == 0:
-		c.failf(f.Line, "there is no agent: the cluster has only servers")
+		c.failf(f.Line, "there is no worker: the cluster has only servers")
 	}
 }
 

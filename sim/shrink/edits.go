@@ -116,7 +116,7 @@ func resets[T any](except ...string) (changes []func(*T)) {
 // fewerMembers removes agents and servers, from the end or anywhere.
 func (k *shrinker) fewerMembers() {
 	servers := k.best.Members.Servers
-	k.remove("with fewer agents", k.best.Members.Agents, func(s *scenario.Scenario, gone []bool) {
+	k.remove("with fewer workers", k.best.Members.Agents, func(s *scenario.Scenario, gone []bool) {
 		dropMembers(s, func(number int) bool { return number > servers && gone[number-servers-1] })
 	})
 	edits := []edit{downToServers(1), downToServers(3)}

@@ -86,15 +86,15 @@ class View {
     this.laneTop = new Float64Array(lanes.length);
     this.laneHeight = new Float64Array(lanes.length);
     this.shown = []; // in order from the top
-    const agents = lanes.filter((l) => l.kind === "agent").length;
+    const workers = lanes.filter((l) => l.kind === "worker").length;
     const servers = lanes.filter((l) => l.kind === "server").length;
     const room = this.height.lanes - AXIS - this.faultsHeight() - 24;
-    const even = room / Math.max(1, agents + servers);
+    const even = room / Math.max(1, workers + servers);
     const server = Math.min(96, Math.max(ROOMY, even));
-    const agent = Math.min(96, Math.max(TIGHT, (room - servers * server) / Math.max(1, agents)));
+    const worker = Math.min(96, Math.max(TIGHT, (room - servers * server) / Math.max(1, workers)));
     let y = AXIS + this.faultsHeight();
     lanes.forEach((lane, i) => {
-      const height = { world: 0, server, agent, client: this.clientsOpen ? TIGHT + 4 : 0 }[lane.kind];
+      const height = { world: 0, server, worker, client: this.clientsOpen ? TIGHT + 4 : 0 }[lane.kind];
       this.laneTop[i] = y;
       this.laneHeight[i] = height;
       if (height) this.shown.push(i);

@@ -70,7 +70,7 @@ const loopback = "127.0.0.1:8080"
 // keys lists all keys in the order of the documentation.
 var keys = []key{
 	{name: "dev", kind: kindBool, help: "run a throwaway server on loopback, ready in a second; nothing is kept"},
-	{name: "server", kind: kindBool, dev: true, help: "vote, store the state and be able to lead; without it the member only runs jobs"},
+	{name: "server", kind: kindBool, dev: true, help: "vote, store the state and be able to lead; without it the member is a worker, which only runs jobs"},
 
 	{name: "node-name", help: "name of this member, unique in the cluster (default: the host name at the first start)"},
 	{name: "datacenter", preset: "dc1", help: "value of this member's tag dc"},

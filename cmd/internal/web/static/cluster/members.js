@@ -97,7 +97,7 @@ export function versions(members) {
  * @param {Member} m
  */
 function role(known, m) {
-  if (!m.server) return "agent";
+  if (!m.server) return "worker";
   if (leads(known, m.Name)) return [h("b", null, "leads"), cluster.overview?.since && [" since ", time(cluster.overview.since)]];
   const behind = cluster.overview?.behind.find((/** @type {import("../../api").Lag} */ lag) => lag.member === m.Name);
   if (behind?.entries) return h("span", { class: "amber" }, `server, ${plural(behind.entries, "entry", "entries")} behind`);
