@@ -158,7 +158,7 @@ func (n Notify) checkWhen() error {
 func (n Notify) warnWhen() string {
 	switch {
 	case n.When == NewsRecovery:
-		return "notify.when: recovery is only sent after another event; add failure, missed or slow"
+		return "notify.when: recovery is only sent after another event; add " + check.OrList((NewsAll &^ NewsRecovery).Names())
 	case n.SlowAfter > 0 && n.When != 0 && n.When&NewsSlow == 0:
 		return "notify.slow_after has no effect: add slow to notify.when"
 	}
