@@ -150,6 +150,10 @@ func TestRecipeAppliesJobsFromGit_long(t *testing.T) {
 	r.do("job run sync-shop --wait")
 	r.pipe("", "job get feed", exitNotFound)
 	r.do("job list", "sitemap", "sync-shop")
+
+	commit(sitemap + "- {name: sync-shop, schedule: '@daily', command: 'echo taken over'}\n")
+	r.pipe("", "job run sync-shop --wait", exitFailed)
+	r.do("job get sync-shop", "git clone")
 }
 
 func TestRecipeWaitsForApproval_long(t *testing.T) {
@@ -172,6 +176,11 @@ func TestRecipeWaitsForApproval_long(t *testing.T) {
 	r.until("execution why "+rejected, "approve") // an approval is for one date
 	r.do("execution cancel " + rejected)
 	r.latest("pay", "cancelled")
+
+	r.do("job run approve --date 2027-03-03 --wait") // in advance
+	r.do("job run prepare --date 2027-03-03 --wait")
+	r.until("execution list pay --date 2027-03-03", "pay +succeeded")
+	r.do("job run pay --date 2027-03-04 --wait", "paying 2027-03-04") // a person's run does not wait
 }
 
 func TestRecipeRunsInTwoSites_long(t *testing.T) {
