@@ -52,11 +52,12 @@ readme: ## update the sample run in docs/simulator.md
 	SIM="$(SIM)" .ci/readme
 
 .PHONY: pictures
-pictures: ## take screenshots of the web interface: all into out/pictures, the README's into docs/pictures
+pictures: ## take screenshots of the web interface: all into out/pictures, those of the docs into docs/pictures
 	rm -rf out/pictures && mkdir -p out/pictures
-	LONG=1 go test ./cmd/internal/web -count=1 -run TestPictures_long -pictures $(CURDIR)/out/pictures
+	LONG=1 go test ./cmd/internal/web -count=1 -run 'TestPictures_long|TestDemo_long' -pictures $(CURDIR)/out/pictures
+	cp out/pictures/chain.png docs/pictures
 	for page in now job execution; do \
-		cp out/pictures/$$page-1200-light.png docs/pictures/ui-$$page.png && cp out/pictures/$$page-390-dark.png docs/pictures/ui-$$page-phone.png || exit 1; \
+		cp out/pictures/$$page-390-dark.png docs/pictures/ui-$$page-phone.png || exit 1; \
 	done
 
 .PHONY: bench

@@ -24,7 +24,7 @@ func addCommands(root *cobra.Command) {
 	under("Teams", scopeCommand(), tokenCommand(), secretCommand(), auditCommand(), loginCommand(), logoutCommand(), whoamiCommand())
 	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(), raftCommand(), snapshotCommand(), archiveCommand(), recordingCommand(), notifyCommand(),
 		keygenCommand(), tlsCommand())
-	under("Tools", mcpCommand(), benchCommand(), docCommand(), versionCommand())
+	under("Tools", demoCommand(), mcpCommand(), benchCommand(), docCommand(), versionCommand())
 	root.SetHelpCommandGroupID("Tools")
 	root.SetCompletionCommandGroupID("Tools")
 	root.AddCommand(superviseCommand(), pluginCommand(), rehearsalCommand())

@@ -20,7 +20,7 @@ import (
 const programs = "cmd/internal/"
 
 // layers lists the folders of cmd/internal. Each imports only those before it.
-var layers = []string{"machine", "api", "archive", "cluster", "executor", "recording", "watch", "service", "notify", "web", "httpapi", "cli", "agent", "lab"}
+var layers = []string{"machine", "api", "archive", "cluster", "executor", "recording", "watch", "service", "notify", "web", "httpapi", "cli", "agent", "demo", "lab"}
 
 // walls are imports that the order of the layers would allow.
 var walls = []struct{ from, to, why string }{

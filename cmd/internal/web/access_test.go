@@ -16,7 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// pages lists every page, with the data of demo.
+// pages lists every page, with the data of startCompany.
 var pages = map[string]string{
 	"now": "", "jobs": "jobs", "job": "jobs/extract", "edit": "jobs/invoices/edit", "new": "new", "executions": "executions", "execution": "executions/1",
 	"calendar": "calendar", "rehearse": "rehearse", "cluster": "cluster", "teams": "teams",
@@ -62,7 +62,7 @@ const faint = `(() => {
 // controls in order, and nothing is wider than a phone.
 func TestAccessibility_long(t *testing.T) {
 	longtest.Only(t)
-	m := demo(t)
+	m := startCompany(t)
 	browser := browsertest.Start(t)
 	for name, path := range pages {
 		t.Run(name, func(t *testing.T) {

@@ -196,17 +196,22 @@ func (m *member) apply(file string) {
 	}
 }
 
-var running = flag.String("agent", "", "address of an agent with the jobs of testdata/demo.yml, in place of one that is built and started")
+var running = flag.String("agent", "", "address of an agent with the jobs of startCompany, in place of one that is built and started")
 
-// demo is one of three servers on which a small company has worked for a while.
-func demo(t *testing.T) *member {
+// startCompany returns one of three servers on which the company of orrery demo, with some more jobs, has worked for a while.
+func startCompany(t *testing.T) *member {
 	t.Helper()
 	if *running != "" {
 		return &member{t: t, url: *running}
 	}
 	m := startServers(t, 3)[0]
-	m.apply(filepath.Join("testdata", "demo.yml"))
+	m.apply(filepath.Join("testdata", "more-jobs.yml"))
 	m.run("renew-certificates", 1) // execution 1 has an output in colours, and failed twice
+	m.ask("PUT", "v1/secrets/deploy-key", `{"value": "a-long-random-key"}`)
+	m.apply(filepath.Join("..", "demo", "company.yml"))
+	for _, job := range []string{"take-orders", "count-stock", "update-prices"} { // the pages must hold still while they are checked
+		m.ask("POST", "v1/jobs/"+job+"/disable", "")
+	}
 	var all sync.WaitGroup
 	for job, times := range map[string]int{
 		"backup-orders": 9, "extract": 16, "renew-certificates": 2, "invoices": 18, "stock-sync": 14,

@@ -262,7 +262,7 @@ func wantWholeWords(b *browsertest.Tab, width int64) {
 // TestNoWordIsBroken_long: no page squeezes a header or a cell until its words break.
 func TestNoWordIsBroken_long(t *testing.T) {
 	longtest.Only(t)
-	m, browser := demo(t), browsertest.Start(t)
+	m, browser := startCompany(t), browsertest.Start(t)
 	for name, path := range pages {
 		t.Run(name, func(t *testing.T) {
 			b := browsertest.Open(t, browser, m.page(path), m.url)

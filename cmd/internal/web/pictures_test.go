@@ -19,7 +19,7 @@ var pictures = flag.String("pictures", "", "write what the pages look like into 
 func TestPictures_long(t *testing.T) {
 	longtest.Only(t)
 	folder := cmp.Or(*pictures, t.TempDir())
-	m := demo(t)
+	m := startCompany(t)
 	browser := browsertest.Start(t)
 	for name, path := range pages {
 		t.Run(name, func(t *testing.T) {

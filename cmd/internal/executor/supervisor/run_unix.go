@@ -362,7 +362,12 @@ func IsRunning(dir string) bool {
 }
 
 // Kill kills the supervisor in dir, and with it its attempts. It does not wait.
-func Kill(dir string) error {
+func Kill(dir string) error { return sendSignal(dir, unix.SIGKILL) }
+
+// Terminate asks the supervisor in dir to end its attempts and exit. It does not wait.
+func Terminate(dir string) error { return sendSignal(dir, unix.SIGTERM) }
+
+func sendSignal(dir string, s unix.Signal) error {
 	text, err := os.ReadFile(filepath.Join(dir, lockFile))
 	if err != nil {
 		return err
@@ -372,7 +377,7 @@ func Kill(dir string) error {
 	if session, err := unix.Getsid(pid); pid <= 1 || err != nil || session != pid || !IsRunning(dir) {
 		return nil
 	}
-	if err := unix.Kill(pid, unix.SIGKILL); err != nil {
+	if err := unix.Kill(pid, s); err != nil {
 		return fmt.Errorf("kill the supervisor in %s, pid %d: %w", dir, pid, err)
 	}
 	return nil

@@ -196,11 +196,22 @@ func (b *Tab) Look(width, height int64, dark bool) {
 // Picture saves a screenshot in dir, unless dir is "".
 func (b *Tab) Picture(dir, name string) {
 	b.T.Helper()
+	b.save(chromedp.CaptureScreenshot(), dir, name)
+}
+
+// PictureOf is [Tab.Picture] for the element that a CSS selector finds, at twice the resolution.
+func (b *Tab) PictureOf(selector, dir, name string) {
+	b.T.Helper()
+	b.save(chromedp.ScreenshotScale(selector, 2), dir, name)
+}
+
+func (b *Tab) save(screenshot chromedp.Action[[]byte], dir, name string) {
+	b.T.Helper()
 	if dir == "" {
 		return
 	}
 	b.Settle()
-	png, err := chromedp.Run(b.Ctx, chromedp.CaptureScreenshot())
+	png, err := chromedp.Run(b.Ctx, screenshot)
 	if err != nil {
 		b.T.Fatal(err)
 	}

@@ -2,7 +2,8 @@
 
 import { account, initAccount, menu } from "./account.js";
 import { pauseNotice, resumeButton, resumeChanges, sharedPauses } from "./actions.js";
-import { openDialog } from "./dialog.js";
+import { request } from "./api.js";
+import { openDialog, toast } from "./dialog.js";
 import { h, s, show } from "./dom.js";
 import { find } from "./find.js";
 import { chooseTeam, go, team } from "./navigation.js";
@@ -69,6 +70,10 @@ function drawBanners() {
   const { overview, error, at } = cluster;
   /** @type {Child[]} */
   const all = [];
+  if (me.demo) {
+    all.push(h("p", { class: "banner demo" }, h("b", null, "This is a demo. "), "The company is made up, and nothing is kept. ", overview?.leader && `The leader is ${overview.leader}. `,
+      action({ label: "Kill the leader", role: "admin", class: "small", act: async () => toast((await request("POST", "demo/kill-leader")).data) })));
+  }
   if (error && me.name) {
     all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "Not up to date. "), error.message, at && ` Last update: ${clock(at)}.`, " ", h("button", { class: "small", onclick: loadOverview }, "Retry")));
   } else if (overview && !overview.leader) {

@@ -12,8 +12,8 @@ const ranks = ["read", "run", "write", "admin"];
 
 const nobody = { name: "", way: "", logout_url: "", roles: /** @type {{scope: string, role: string, group?: string}[]} */ ([]), scopes: /** @type {string[]} */ ([]) };
 
-/** me is the user, with their roles and the scopes that they can choose. Without a session, name is "". known is false until the API was asked. */
-export const me = { ...nobody, tokens: false, member: "", known: false };
+/** me is the user, with their roles and the scopes that they can choose. Without a session, name is "". known is false until the API was asked. demo is set behind orrery demo. */
+export const me = { ...nobody, tokens: false, member: "", known: false, demo: false };
 
 /** subject is the job or execution that the open page is about. Its scope is "" if it has none, and undefined on other pages. */
 export const subject = { scope: /** @type {string | undefined} */ (undefined) };
@@ -47,7 +47,8 @@ export function changed() {
  */
 export async function identify() {
   try {
-    const session = await get("v1/session");
+    const { data: session, headers } = await request("GET", "v1/session");
+    me.demo = headers.has("X-Orrery-Demo");
     Object.assign(me, nobody, { roles: [{ scope: "*", role: session.scope }] }, session); // an older release names no roles
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 401) throw error;

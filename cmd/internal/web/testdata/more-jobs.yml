@@ -1,29 +1,4 @@
-# The jobs of a small company, for the pictures of the pages.
-- name: backup-orders
-  displayname: Backup of orders
-  owner: platform
-  schedule: 0 2 * * *
-  timezone: Europe/Berlin
-  executor: shell
-  retries: 2
-  labels: {area: database}
-  command: |
-    echo "dumping orders"; sleep 0.4
-    printf 'table %s: %s rows\n' customers 48210 orders 1204331 lines 5120934
-    printf '\033[32mverified\033[0m 1.9 GB\n'
-- name: backup-archive
-  displayname: Copy of backups to the archive
-  owner: platform
-  needs: [{job: backup-orders}]
-  executor: shell
-  labels: {area: database}
-  command: |
-    echo "copying 1.9 GB"; sleep 0.2; echo "done"
-- name: backup-alarm
-  owner: platform
-  needs: [{job: backup-orders, "on": failure}]
-  executor: shell
-  command: echo "paged the on-call engineer"
+# What the browser tests add to the company of orrery demo: another chain, and jobs that fail, hang or cannot be placed.
 - name: extract
   displayname: Extract from the shop
   owner: data
@@ -80,12 +55,6 @@
     n=$(($(od -An -N1 -tu1 /dev/urandom) % 6)); sleep 0.$n
     if [ $n = 5 ]; then echo "the printer queue does not answer" >&2; exit 1; fi
     echo "$((n * 31 + 12)) invoices sent"
-- name: stock-sync
-  owner: shop
-  schedule: "@every 2m"
-  executor: shell
-  command: |
-    sleep 0.$(($(od -An -N1 -tu1 /dev/urandom) % 9)); echo "stock of 4210 articles is up to date"
 - name: thumbnails
   owner: shop
   schedule: "@every 5m"
@@ -93,12 +62,6 @@
   overlap: skip
   command: |
     for n in $(seq 1 600); do printf 'article %s: 4 pictures\n' "$n"; sleep 1; done
-- name: search-index
-  owner: shop
-  schedule: 10 * * * *
-  executor: shell
-  command: |
-    sleep 0.3; echo "index of 4210 articles written"
 - name: train-forecast
   displayname: Forecast of sales
   owner: data
@@ -114,28 +77,9 @@
   labels: {area: database}
   command: |
     echo "vacuuming 214 tables"; sleep 400
-- name: old-newsletter
-  owner: marketing
-  schedule: 0 9 * * 2
-  disabled: true
-  executor: shell
-  command: ./newsletter --send
-- name: clean-sessions
-  owner: platform
-  schedule: 0 * * * *
-  executor: shell
-  command: |
-    sleep 0.1; echo "1204 sessions removed"
 - name: currency-rates
   owner: finance
   schedule: 15 6 * * *
   executor: shell
   command: |
     sleep 0.2; echo "32 rates"
-- name: gdpr-erasure
-  displayname: Erasure of personal data
-  owner: legal
-  schedule: 0 1 1 * *
-  executor: shell
-  command: |
-    sleep 0.1; echo "17 people erased"

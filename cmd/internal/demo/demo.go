@@ -1,0 +1,94 @@
+//go:build unix
+
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+)
+
+// Options describe a demo.
+type Options struct {
+	Program  string       // path of the orrery executable
+	Command  string       // how the user calls it, for the printed commands
+	Listener net.Listener // on loopback; becomes the demo's address, and Run closes it
+	Out      io.Writer    // gets the progress, the things to try, and what happens to members
+}
+
+// startTimeout is far above the few seconds that a start takes, so that a busy machine succeeds too.
+const startTimeout = 2 * time.Minute
+
+// Run runs the demo until ctx ends, which is no error. When it returns, its processes and files are gone, unless the
+// error says otherwise.
+func Run(ctx context.Context, o Options) (err error) {
+	defer o.Listener.Close()
+	var printing sync.Mutex
+	say := func(format string, args ...any) {
+		printing.Lock()
+		defer printing.Unlock()
+		fmt.Fprintf(o.Out, format+"\n", args...)
+	}
+	say("Starting three servers and a worker…")
+	c, err := newCluster(o.Program, say)
+	if err != nil {
+		return fmt.Errorf("start the demo: %w", err)
+	}
+	defer func() {
+		stopped := c.stop()
+		if err = errors.Join(err, stopped); err == nil {
+			say("\nThe demo has stopped, and its files are removed.")
+		}
+	}()
+
+	starting, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("not ready after %v", startTimeout))
+	defer cancel()
+	var key string
+	if err = c.start(starting); err == nil {
+		say("Running the last %d nights…", nights)
+		key, err = c.openCompany(starting)
+	}
+	if ctx.Err() != nil {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("start the demo: %w", err)
+	}
+
+	server := newFront(ctx, c)
+	defer server.Close()
+	failed := make(chan error, 1)
+	go func() { failed <- server.Serve(o.Listener) }()
+	say(tour, "http://"+o.Listener.Addr().String(), key, o.Command)
+	select {
+	case <-ctx.Done():
+		return nil
+	case err := <-failed:
+		return err
+	}
+}
+
+// tour takes the address, the webhook's key and the command.
+const tour = `
+The demo is ready: %[1]s
+
+Things to try:
+
+  1. See the nightly chain, which is promised for 07:00 in Berlin:
+     %[1]s/ui/#/jobs/morning-report
+  2. Last night, the bank did not answer. Press Retry, and the chain continues:
+     %[1]s/ui/#/jobs/match-payments
+  3. Watch a job that runs every two seconds, and press "Kill the leader":
+     %[1]s/ui/#/jobs/take-orders
+     or: curl -X POST %[1]s/demo/kill-leader
+  4. Call a webhook:
+     curl -u :%[2]s %[1]s/v1/jobs/deploy-shop/run -d '{"commit": "4f2a9c1"}'
+  5. See who holds a lock, and on which days the payroll runs:
+     %[3]s resource queue stock-db --addr %[1]s
+     %[3]s job next payroll --addr %[1]s
+
+Ctrl-C stops the demo and removes its files.
+`

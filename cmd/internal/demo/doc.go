@@ -1,0 +1,5 @@
+// Package demo runs a small company on a throwaway cluster, for orrery demo.
+//
+// The members are ordinary agents, each in its own process, and know nothing of the demo. The printed address is a
+// proxy in front of them, which also marks the pages as a demo and kills the leader on request.
+package demo
