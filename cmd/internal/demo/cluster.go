@@ -4,6 +4,7 @@ package demo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -144,9 +145,10 @@ func (c *cluster) spareFollower(leader *member) {
 // path returns a member's data directory, or with a suffix one of its files.
 func (c *cluster) path(m *member, suffix string) string { return filepath.Join(c.dir, m.name+suffix) }
 
-// environ is the environment of all processes. It leads to none of the user's settings.
-func (c *cluster) environ() []string {
-	return []string{"PATH=" + os.Getenv("PATH") + ":/usr/bin:/bin", "HOME=" + c.dir, "TMPDIR=" + c.dir}
+// confine keeps a process from the user's settings and the terminal's signals, and makes it end with the cluster.
+func (c *cluster) confine(cmd *exec.Cmd) {
+	cmd.Dir, cmd.Env = c.dir, []string{"PATH=" + cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin"), "HOME=" + c.dir, "TMPDIR=" + c.dir}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: c.janitor.Process.Pid}
 }
 
 // freeAddresses returns n loopback addresses that are free for TCP and UDP. They lie below the ports that the system
@@ -221,8 +223,8 @@ func (c *cluster) runAgent(m *member) error {
 	}
 	defer log.Close()
 	cmd := exec.Command(c.program, "agent", "--config", c.path(m, ".json"))
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = c.dir, c.environ(), log, log, []*os.File{c.held}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: c.janitor.Process.Pid}
+	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, []*os.File{c.held}
+	c.confine(cmd)
 	c.mu.Lock()
 	select {
 	case <-c.stopping:

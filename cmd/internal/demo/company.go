@@ -36,7 +36,8 @@ func (c *cluster) openCompany(ctx context.Context) (key string, err error) {
 		return "", fmt.Errorf("store the webhook's key: %w", err)
 	}
 	apply := exec.CommandContext(ctx, c.program, "job", "apply", "-f", "-", "--addr", address)
-	apply.Stdin, apply.Env, apply.Dir = bytes.NewReader(company), c.environ(), c.dir
+	apply.Stdin = bytes.NewReader(company)
+	c.confine(apply)
 	if said, err := apply.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("apply the jobs: %w: %s", err, bytes.TrimSpace(said))
 	}

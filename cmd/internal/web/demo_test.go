@@ -57,6 +57,14 @@ func TestDemo_long(t *testing.T) {
 	b.Says("1 of 7 dates had a failure")
 	inspect(b, "demo")
 
+	b.Press("match-payments")
+	b.Says("the bank answered 503")
+	b.Press("Retry match-payments")
+	b.Press("Retry")
+	b.Says("No failure remains")
+
+	b.Press("morning-report")
+	b.Says("Morning report")
 	browsertest.JS[bool](b, `(() => {
 		const choice = document.querySelector(".zone-line select");
 		choice.value = "job";
@@ -65,12 +73,6 @@ func TestDemo_long(t *testing.T) {
 	b.Wait(drawn + ` && /must finish by .*07:00/.test(document.querySelector(".forecast")?.innerText)`)
 	b.Look(1000, 1500, false)
 	b.PictureOf(".chain-panel", *pictures, "chain")
-
-	b.Press("match-payments")
-	b.Says("the bank answered 503")
-	b.Press("Retry match-payments")
-	b.Press("Retry")
-	b.Says("No failure remains")
 
 	b.Expect("net::ERR_") // after an election during the test, the page's event stream may come from the leader
 	b.Press("Kill the leader")
