@@ -48,7 +48,7 @@ zoneinfo: ## update zoneinfo.zip from Debian's tzdata; the tests show which due 
 	go run ./cmd/internal/machine/zones/pack out/zones/compiled internal/schedule/zoneinfo.zip
 
 .PHONY: readme
-readme: ## update the sample run in docs/simulator.md
+readme: ## update the sample run in README.md and docs/simulator.md
 	SIM="$(SIM)" .ci/readme
 
 .PHONY: pictures
