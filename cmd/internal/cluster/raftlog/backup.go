@@ -71,13 +71,13 @@ const restoreGap = 1 << 20
 // not have been replaced.
 func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 	const what = "restore the state"
-	if !l.replacing.TryLock() { // two would choose the same index
+	if !l.replacing.CompareAndSwap(false, true) { // two would choose the same index
 		return orrery.Errorf(orrery.Unavailable, "%s: another restore is in progress", what)
 	}
 	started := false
 	end := func() {
 		l.refuseProposals(false)
-		l.replacing.Unlock()
+		l.replacing.Store(false)
 	}
 	defer func() {
 		if !started {
@@ -111,7 +111,11 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 		if l.leaderTerm() != term { // another leader may have restored a state
 			return raft.ErrNotLeader
 		}
-		return l.raft.Restore(meta, &raised, 0)
+		err := l.raft.Restore(meta, &raised, 0)
+		if err != nil && raised.Len() == 0 { // raft has stored the state, and then failed to confirm it
+			return fmt.Errorf("%w after it was stored here: %w", raft.ErrLeadershipLost, err)
+		}
+		return err
 	})
 	// The restore made the actors give up leadership. Step down, so that they can regain it in a
 	// new term.
@@ -124,10 +128,10 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 // PlanRestore returns what Restore would do now, and changes nothing. Its errors are those of Restore.
 func (l *Log) PlanRestore(ctx context.Context, r io.Reader) (store.Restoration, error) {
 	const what = "plan a restore"
-	if !l.replacing.TryLock() { // each needs the memory of two states
+	if !l.replacing.CompareAndSwap(false, true) { // each needs the memory of two states
 		return store.Restoration{}, orrery.Errorf(orrery.Unavailable, "%s: another restore is in progress", what)
 	}
-	defer l.replacing.Unlock()
+	defer l.replacing.Store(false)
 	backup, _, err := l.readBackup(what, r)
 	if err != nil {
 		return store.Restoration{}, err

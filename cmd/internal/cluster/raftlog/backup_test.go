@@ -3,6 +3,7 @@ package raftlog
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,6 +29,28 @@ func (d *during) Read(b []byte) (int, error) {
 		d.do = nil
 	}
 	return d.Reader.Read(b)
+}
+
+// Reading a large backup makes the leader lag, so its Dispatcher asks for a handover.
+func TestARestoreOutlastsAHandover(t *testing.T) {
+	t.Parallel()
+	c, b := begin(t, 3, 3, false, nil)
+	states := b.withStates(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	defer cancel()
+	lead := b.leader()
+	log, done := c.servers[lead].log, make(chan error, 1)
+	log.Propose(1, b.all[lead].term, paused(t, b.all[lead].term, true))
+	c.reaches("an entry", func() bool { return states[lead].state.Paused() })
+	go func() {
+		var backup bytes.Buffer
+		err := log.Backup(ctx, &backup)
+		done <- errors.Join(err, log.Restore(ctx, &during{bytes.NewReader(backup.Bytes()), log.TransferLeadership}, false))
+	}()
+	c.reaches("the end of the restore", func() bool { return len(done) == 1 })
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
 }
 
 // The second of two concurrent restores is refused, as both would choose the same index.

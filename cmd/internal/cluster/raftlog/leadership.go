@@ -276,9 +276,16 @@ func verifier(seq uint64) string {
 	panic(fmt.Sprintf("raftlog: quorum check %#x belongs to no actor: want a number from store.VerifySeq", seq))
 }
 
-// TransferLeadership implements [store.Log]. It chooses the server that replied last: raft
-// might choose a dead one with a long log.
+// TransferLeadership implements [store.Log]. It has no effect during a restore, whose work makes any server look
+// overloaded, and which a handover would end.
 func (l *Log) TransferLeadership() {
+	if !l.replacing.Load() {
+		l.transfer()
+	}
+}
+
+// transfer hands over to the server that replied last: raft might choose a dead one with a long log.
+func (l *Log) transfer() {
 	l.mu.Lock()
 	term := l.term
 	var successor raft.Server
@@ -298,7 +305,7 @@ func (l *Log) TransferLeadership() {
 // removes this server from the configuration when gossip reports that it has left.
 func (l *Log) Leave(ctx context.Context) error {
 	for l.raft.State() == raft.Leader && len(l.Servers()) > 1 {
-		l.TransferLeadership()
+		l.transfer()
 		again := time.After(time.Second)
 	waiting:
 		for l.raft.State() == raft.Leader {

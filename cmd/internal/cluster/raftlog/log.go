@@ -75,7 +75,7 @@ type Config struct {
 	Watch Watch
 
 	// SnapshotEvery is the number of entries between snapshots in a simulation; a quarter of
-	// them stay in the log after one. It is 0 in production, which means an efficient default.
+	// them stay in the log after one. It is 0 in production, where the bytes of the log decide.
 	SnapshotEvery uint64
 
 	Log *slog.Logger
@@ -140,7 +140,8 @@ type Log struct {
 	failed    bool
 	delivered uint64
 	applied   uint64
-	inFlight  int // undecided proposals
+	growth    growth // of the delivered entries
+	inFlight  int    // undecided proposals
 
 	term           uint64 // of the announced leadership; 0: none
 	barrier        []byte // leadership is announced after it is applied; nil: not pending
@@ -158,8 +159,8 @@ type Log struct {
 	taking           *pendingSnapshot
 	openSnapshots    int // snapshots that raft is still writing
 	restoring        *pendingRestore
-	replacing        sync.Mutex // held by Restore
-	refusesProposals bool       // Restore is replacing the state: proposals are refused
+	replacing        atomic.Bool // Restore or PlanRestore is in progress
+	refusesProposals bool        // Restore is replacing the state: proposals are refused
 
 	servers      []Server // according to gossip
 	bootstrapErr error    // what BootstrapError returns
@@ -294,10 +295,8 @@ func raftConfig(cfg Config) *raft.Config {
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false // a removed server may be admitted again
 	c.NoLegacyTelemetry = true
-	c.NoSnapshotRestoreOnStart = true // Start does that, when there is a receiver
-	// This is between a minute of a busy cluster and a month of a quiet one. As many entries
-	// are kept after a snapshot, so a server that was briefly away does not need the snapshot.
-	c.TrailingLogs = 8192
+	c.NoSnapshotRestoreOnStart = true                              // Start does that, when there is a receiver
+	c.SnapshotThreshold, c.TrailingLogs = byGrowth, unmeasuredKept // see compaction.go
 	c.SnapshotInterval = 10 * time.Second
 	if n := cfg.SnapshotEvery; n > 0 {
 		c.SnapshotThreshold, c.TrailingLogs = n, n/4
@@ -317,6 +316,7 @@ func (l *Log) Start() {
 	l.all.Go(l.submit)
 	l.all.Go(l.sendHeartbeats)
 	l.all.Go(l.reconcileLoop)
+	l.all.Go(l.compactLoop)
 	l.electIfAlone()
 }
 

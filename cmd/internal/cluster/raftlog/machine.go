@@ -126,6 +126,7 @@ func (l *Log) commit(e *raft.Log) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.delivered = e.Index
+	l.growth.add(e)
 	l.catchUp.delivered(e.Term, e.Index)
 	l.deliver(actors.StoreName, store.Committed{Index: e.Index, Term: e.Term, Entry: content(e)})
 	if l.barrier != nil && bytes.Equal(l.barrier, e.Extensions) {
@@ -181,6 +182,7 @@ func (l *Log) restore(v *snapshotReader, from io.Reader) error {
 	l.mu.Lock()
 	l.delivered = v.meta.Index
 	l.applied = v.meta.Index
+	l.growth = growth{}
 	l.catchUp.delivered(v.meta.Term, v.meta.Index)
 	l.checkCaughtUp()
 	l.mu.Unlock()

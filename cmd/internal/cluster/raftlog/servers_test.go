@@ -72,9 +72,6 @@ func TestLeaderLeaseEndsBeforeElection(t *testing.T) {
 			c.CommitTimeout != slower*one.CommitTimeout || c.LeaderLeaseTimeout > c.ElectionTimeout || c.ElectionTimeout > slower*time.Second/2 || c.CommitTimeout > slower*time.Second/20 {
 			t.Errorf("with multiplier %d: %+v", m, c)
 		}
-		if c.TrailingLogs < c.SnapshotThreshold || c.SnapshotThreshold < 1000 || c.SnapshotInterval > time.Minute {
-			t.Errorf("a server that was away for a moment needs a snapshot: %+v", c)
-		}
 	}
 	if c := raftConfig(Config{Self: "a", SnapshotEvery: 100}); c.SnapshotThreshold != 100 || c.TrailingLogs != 25 || c.SnapshotInterval != time.Second {
 		t.Errorf("a simulation has snapshots after %d entries, keeps %d and looks each %v", c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval)
