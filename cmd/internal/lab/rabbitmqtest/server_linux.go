@@ -1,7 +1,6 @@
 package rabbitmqtest
 
 import (
-	"context"
 	"net"
 	"os"
 	"os/exec"
@@ -13,7 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
-// Start runs a server on loopback until the test ends. restart kills it, and starts it again with its data.
+// Start runs a server on loopback until the test ends. restart shuts it down, and starts it again with its data.
+// It does not kill it: a server that was killed just after its first start can come back without its durable queues.
 func Start(t *testing.T) (url string, restart func()) {
 	const program = "/usr/lib/rabbitmq/bin/rabbitmq-server"
 	if _, err := os.Stat(program); err != nil {
@@ -25,26 +25,25 @@ func Start(t *testing.T) (url string, restart func()) {
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}",
 		"RABBITMQ_MNESIA_BASE="+dir+"/data", "RABBITMQ_LOGS=-", "RABBITMQ_LOG_BASE="+dir+"/log", "RABBITMQ_PID_FILE="+dir+"/pid",
 		"RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins", "RABBITMQ_CONFIG_FILE="+dir+"/none", "RABBITMQ_CONF_ENV_FILE=/dev/null")
-	start := func(port string, args ...string) (kill func()) {
-		ctx, cancel := context.WithCancel(t.Context())
-		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	start := func(port string, args ...string) (stop func()) {
+		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
 		cmd.Env, cmd.Dir, cmd.SysProcAttr = env, dir, &syscall.SysProcAttr{Setpgid: true}
 		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		kill = func() {
-			cancel()
-			_ = cmd.Wait()
+		stop = func() {
+			_ = cmd.Process.Signal(syscall.SIGTERM)
 			awaitPort(t, port, false)
+			_ = cmd.Wait()
 		}
-		t.Cleanup(kill)
+		t.Cleanup(stop)
 		awaitPort(t, port, true)
-		return kill
+		return stop
 	}
 	start(names, "epmd", "-address", "127.0.0.1", "-port", names) // the server would start one that outlives it
-	kill := start(port, program)
-	return "amqp://guest:guest@127.0.0.1:" + port + "/", func() { kill(); kill = start(port, program) }
+	stop := start(port, program)
+	return "amqp://guest:guest@127.0.0.1:" + port + "/", func() { stop(); stop = start(port, program) }
 }
 
 // awaitPort waits until a port is open, or closed. The limit is generous, for a busy machine.
