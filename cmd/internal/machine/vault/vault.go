@@ -75,6 +75,8 @@ func (v *Vault) Open(name string, sealed []byte) (string, error) {
 	switch param, isParam := strings.CutPrefix(name, orrery.SealedName("")); {
 	case v.aead == nil:
 		return "", orrery.Invalidf("secret %q: this member has no encryption key: configure the cluster's `encrypt`", name)
+	case len(sealed) > 0 && sealed[0] == formatFailure:
+		return "", orrery.Invalidf("%s", sealed[1:])
 	case len(sealed) >= header && sealed[0] == formatResult && isParam:
 		return v.openResult(param, sealed)
 	case len(sealed) < header || sealed[0] != formatVersion:
