@@ -154,6 +154,7 @@ func (s *supervisorDir) connect(ctx context.Context, start bool) (*connection, e
 		}
 		switch {
 		case ctx.Err() != nil:
+			started.abandon()
 			return nil, fmt.Errorf("no supervisor answers in %s: %w", s.dir, context.Cause(ctx))
 		case supervisor.IsRunning(s.dir): // it is about to answer, or to end
 			if time.Since(since) < s.c.cfg.HangTimeout {
@@ -201,10 +202,11 @@ func (s *supervisorDir) dial(ctx context.Context) (*connection, error) {
 
 // startedSupervisor is a supervisor process that is starting.
 type startedSupervisor struct {
-	exited chan struct{}
-	err    error // valid once exited is closed
-	stderr *os.File
-	tries  int
+	process *os.Process
+	exited  chan struct{}
+	err     error // valid once exited is closed
+	stderr  *os.File
+	tries   int
 }
 
 // maxTries bounds the starts of a supervisor that ends before it answers.
@@ -216,6 +218,19 @@ func (child *startedSupervisor) ended() bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// abandon kills a supervisor that has not answered, if there is one. It has got no attempt yet, and would keep
+// writing to the data directory after the agent has ended.
+func (child *startedSupervisor) abandon() {
+	if child == nil {
+		return
+	}
+	_ = child.process.Kill() // it may have exited
+	select {
+	case <-child.exited:
+	case <-time.After(closeTimeout): // its disk hangs
 	}
 }
 
@@ -257,7 +272,7 @@ func (s *supervisorDir) start(before *startedSupervisor) (*startedSupervisor, er
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start supervisor: %w", err)
 	}
-	child := &startedSupervisor{exited: make(chan struct{}), stderr: stderr, tries: 1}
+	child := &startedSupervisor{process: cmd.Process, exited: make(chan struct{}), stderr: stderr, tries: 1}
 	if before != nil {
 		child.tries += before.tries
 	}

@@ -2,6 +2,7 @@ package executor_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -231,6 +232,29 @@ func TestSupervisorThatCannotBeStarted(t *testing.T) {
 	_, _, err := executor.Open(context.Background(), cfg)
 	if err == nil || !strings.Contains(err.Error(), "supervisor exited during startup (exit status 3): no disk") {
 		t.Error(err)
+	}
+}
+
+func TestAnAgentThatStopsLeavesNoStartingSupervisor(t *testing.T) {
+	t.Parallel()
+	cfg := config(t.TempDir(), "r1", func(any) {})
+	pipe := filepath.Join(t.TempDir(), "pid")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cfg.Command = []string{"/bin/sh", "-c", `echo $$ >"$0"; exec sleep 60`, pipe}
+	ctx, stop := context.WithCancel(t.Context())
+	var pid int
+	go func() {
+		defer stop()
+		text, _ := os.ReadFile(pipe)
+		_, _ = fmt.Sscan(string(text), &pid)
+	}()
+	if _, _, err := executor.Open(ctx, cfg); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	if err := syscall.Kill(pid, 0); err != syscall.ESRCH {
+		t.Errorf("process %d is still there: %v", pid, err)
 	}
 }
 
