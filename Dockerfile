@@ -6,7 +6,7 @@ COPY --chown=65532:65532 out/image/ /
 USER 65532:65532
 ENV PATH=/bin ORRERY_DATA_DIR=/data ORRERY_STOP=wait ORRERY_STOP_TIMEOUT=8s
 VOLUME /data
-# API, gossip, RPC between members
+# API, gossip, RPC between members. A remote worker opens none of them.
 EXPOSE 8080 8946/tcp 8946/udp 6868
 # Liveness only, using the address and certificate from the agent's configuration: a member that waits for a quorum
 # is healthy. `orrery health` checks readiness.

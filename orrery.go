@@ -585,6 +585,18 @@ type Candidate = placement.Candidate
 // Confinement is where, and as whom, the scope of a job lets it run. See [placement.Confinement].
 type Confinement = placement.Confinement
 
+// Remote is what a remote worker was admitted for. See [placement.Remote].
+type Remote = placement.Remote
+
+// MaxRemoteWorkers is how many remote workers a cluster admits.
+const MaxRemoteWorkers = placement.MaxRemoteWorkers
+
+// CheckWorkerTags checks the tags of a token for remote workers. See [placement.CheckWorkerTags].
+func CheckWorkerTags(tags map[string]string) error { return placement.CheckWorkerTags(tags) }
+
+// CheckMemberName checks the name of a member. See [check.MemberName].
+func CheckMemberName(name string) error { return check.MemberName(name) }
+
 // ScopeUsers has the system users of scopes. See [placement.Users].
 type ScopeUsers = placement.Users
 
@@ -860,6 +872,7 @@ const (
 	SourceResult  = job.SourceResult
 	SourceRoot    = job.SourceRoot
 	SourceDefault = job.SourceDefault
+	SourceItem    = job.SourceItem
 )
 
 // Values are the values of a run, sorted by name. See [job.Values].
@@ -896,6 +909,30 @@ func CheckResults(results map[string]string) error { return job.CheckResults(res
 func MergeResults(byMember map[string]map[string]string) (merged map[string]string, leftOut []string) {
 	return job.MergeResults(byMember)
 }
+
+// MaxItems and MaxListBytes limit the list of a run.
+const (
+	MaxItems     = job.MaxItems
+	MaxListBytes = job.MaxListBytes
+)
+
+// Each makes a run do its work once for each item of a list. See [job.Each].
+type Each = job.Each
+
+// KeyedByText reports whether the results of a list's items are named by their texts. See [job.KeyedByText].
+func KeyedByText(items []string) bool { return job.KeyedByText(items) }
+
+// TakesList reports whether a job may take its items from the results of a needed job. See [job.TakesList].
+func TakesList(j Job, parent string) bool { return job.TakesList(j, parent) }
+
+// TakesResult reports whether a parameter of a job may look into a result of a needed job. See [job.TakesResult].
+func TakesResult(j Job, parent, result string) bool { return job.TakesResult(j, parent, result) }
+
+// Parallel says how many items or members of a run are in progress at once. See [job.Parallel].
+type Parallel = job.Parallel
+
+// ParseParallel parses a number or a percentage. See [job.ParseParallel].
+func ParseParallel(text string) (Parallel, error) { return job.ParseParallel(text) }
 
 // Retry says how often, when and where a slot is retried. See [job.Retry].
 type Retry = job.Retry

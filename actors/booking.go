@@ -19,9 +19,9 @@ import (
 const maxSource = 4096
 
 // book returns the command that books a run. A booking without a key gets the request's id as its key.
-func (e jobEdit) book(request *orrerypb.BookRequest, id string, env Env) (*orrerypb.Command_Book, error) {
-	request = proto.CloneOf(request)
-	request.Key = cmp.Or(request.Key, id)
+func (e jobEdit) book(r *orrerypb.Request, env Env) (*orrerypb.Command_Book, error) {
+	request := proto.CloneOf(r.GetBook())
+	request.Key = cmp.Or(request.Key, r.GetRequestId())
 	if err := orrery.CheckBookingKey(request.Key); err != nil {
 		return nil, err
 	}
@@ -35,6 +35,9 @@ func (e jobEdit) book(request *orrerypb.BookRequest, id string, env Env) (*orrer
 	command := &orrerypb.Book{Request: request, Base: e.Base()}
 	if e.Definition == nil {
 		return &orrerypb.Command_Book{Book: command}, nil // Apply reports what happened to the job
+	}
+	if r.GetAuthor().GetWay() == store.WayWorker {
+		setFileValues(request, e.Job.Params)
 	}
 	if err := store.CheckValues(e.Definition, request.Values); err != nil && !request.Unchecked {
 		return nil, err

@@ -73,7 +73,7 @@ func (c leaderClock) leaderTime() store.LeaderTime {
 }
 
 // The cluster's time passes from leader to leader: each grant carries it and each heartbeat returns
-// it, so a new leader usually knows it. If no member knows the time, the leader computes it from
+// it, so a new leader usually knows it. If no server knows the time, the leader computes it from
 // the members' wall clocks. From then on the time follows their median.
 
 const (
@@ -147,21 +147,26 @@ func (d *Dispatcher) clocks() []reading {
 	boot := d.env.Boot()
 	all := []reading{{d.env.Now(), boot, &d.ownClock}}
 	for _, m := range d.membersByName() {
-		if m.confirmed && m.clock.known && m.name != d.env.Self() {
+		if m.confirmed && m.clock.known && d.clockCounts(m) {
 			all = append(all, reading{m.clock.wall.Add(boot - m.clock.at), m.clock.uptime, &m.clock})
 		}
 	}
 	return all
 }
 
-// adoptTime adopts the cluster's time from a heartbeat, if this leader does not know it.
+// clockCounts reports whether a member is another one whose clock is trusted.
+func (d *Dispatcher) clockCounts(m *member) bool {
+	return m.name != d.env.Self() && (!m.remote() || d.env.Knob(KnobCountWorkerClocks))
+}
+
+// adoptTime adopts the cluster's time from a server's heartbeat, if this leader does not know it.
 func (d *Dispatcher) adoptTime(h *orrerypb.Heartbeat) {
-	if !d.clock.Known() && h.GetTimeNs() != 0 && h.GetClockSet() == d.clockSet {
+	if !d.clock.Known() && h.GetServer() && h.GetTimeNs() != 0 && h.GetClockSet() == d.clockSet {
 		d.setClock(Clock{Wall: wire.Time(h.GetTimeNs()), Boot: d.env.Boot()})
 	}
 }
 
-// findTime computes the time from the members' clocks when no member knows it, because all agents
+// findTime computes the time from the members' clocks when no server knows it, because they all
 // have just started. It needs a majority of the servers, and takes the median. Between two middle
 // clocks, the last stamp in the log decides: a clock that is behind that stamp is wrong, and if
 // only one clock is shortly after it, that clock is right. Otherwise the longer uptime decides.
@@ -267,7 +272,7 @@ func (d *Dispatcher) medianOffset() time.Duration {
 	}
 	for _, m := range d.members {
 		votes := m.roster.Status <= MemberSuspect || m.roster.Status == MemberFailed && d.env.Boot() < m.deadline
-		if m.name != d.env.Self() && m.known && votes && !(m.confirmed && m.clock.known) {
+		if d.clockCounts(m) && m.known && votes && !(m.confirmed && m.clock.known) {
 			off = append(off, 0)
 		}
 	}

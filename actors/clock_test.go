@@ -316,13 +316,14 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 			}
 		})
 	}
-	t.Run("any member that knows it supplies it", func(t *testing.T) {
+	t.Run("a server that knows it supplies it, and no worker", func(t *testing.T) {
 		k := newSkewedHarness(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
 		k.give(LeadershipGained{Term: 1, Boot: k.boot, ClockSet: 7})
 		k.settle()
+		k.give(&orrerypb.Heartbeat{Member: "m1", Incarnation: 1, Term: 1, Seq: 1, TimeNs: wire.Nanos(k.wall), ClockSet: 7})
 		for _, set := range []uint64{6, 7} {
 			h := k.heartbeat("s2")
-			h.TimeNs, h.ClockSet = wire.Nanos(k.wall.Add(time.Minute)), set
+			h.Server, h.TimeNs, h.ClockSet = true, wire.Nanos(k.wall.Add(time.Minute)), set
 			k.give(h)
 			if known := k.d.clock.Known(); known != (set == 7) || known && !k.d.clock.now().Equal(k.wall.Add(time.Minute)) {
 				t.Errorf("with ClockSet %d the clock is %v", set, k.d.clock)

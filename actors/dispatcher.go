@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -58,6 +59,7 @@ type Dispatcher struct {
 
 	// Members and their sessions.
 	members         map[string]*member
+	sorted          []*member       // by name; nil: they have changed
 	haveRoster      bool            // the Roster has been read
 	prevLeader      string          // the previous leader, which has probably failed: its session is awaited only once it was heard
 	heardEarly      map[string]bool // members whose heartbeats for earlyTerm arrived before this server knew that it leads
@@ -80,13 +82,14 @@ type Dispatcher struct {
 	// The mirror of the state.
 	attempts     map[orrery.Fence]*attempt
 	executions   map[orrery.ExecutionID][]*attempt
-	strays       map[orrery.Fence]stray
-	running      map[orrery.UID]int // running attempts by job, as far as they were read
-	highestFence orrery.Fence       // highest one assigned
-	mirrored     bool               // the state has been read
-	openRef      uint64             // of the current page
+	strays       map[orrery.ExecutionID][]*stray // that wait for their execution to be read
+	running      map[orrery.UID]int              // running attempts by job, as far as they were read
+	highestFence orrery.Fence                    // highest one assigned
+	mirrored     bool                            // the state has been read
+	openRef      uint64                          // of the current page
 	toRead       map[orrery.ExecutionID]bool
-	reading      []orrery.ExecutionID // being read
+	slotsToRead  map[orrery.ExecutionID][]int // of those; see [store.State.ExecutionsWith]
+	reading      []orrery.ExecutionID         // being read
 	readRef      uint64
 
 	// To be proposed at the end of this Receive.
@@ -97,6 +100,8 @@ type Dispatcher struct {
 	bootsRef   uint64            // the pending query about boot ids
 	bootsAsked map[string]string // the boot ids in that query, by member
 
+	firing        *firing // nil: no FireDue is being proposed
+	forecast      forecast
 	offers        offers
 	resends       resends // of orders
 	ready         readySweep
@@ -129,7 +134,9 @@ func (d *Dispatcher) Receive(msg any) {
 	if d.stale(msg) {
 		return
 	}
-	d.fitness.messages++
+	if !fromRemote(msg) { // or workers could keep an unfit leader from handing over
+		d.fitness.messages++
+	}
 	switch m := msg.(type) {
 	case Start:
 	case LeadershipGained:
@@ -155,6 +162,9 @@ func (d *Dispatcher) Receive(msg any) {
 		d.advance()
 	case finishTurn:
 		d.finishes.stopDelay = nil
+	case renewalTurn:
+		d.checks.planned = false
+		d.check()
 	case offerTimer:
 		d.repeatOffers()
 	case resend:
@@ -197,6 +207,14 @@ func (d *Dispatcher) Receive(msg any) {
 		d.happened(m.Events)
 	case FireDue:
 		d.fireDue(m)
+	case fireOverdue:
+		d.firing.overdue = true
+	case BurstAhead:
+		d.expectBurst(m.At)
+	case burstNear:
+		d.expectBurst(m.at)
+	case BurstRead:
+		d.burstRead(m)
 	case BackoffElapsed:
 		d.backoffElapsed(m)
 	case Proposed:
@@ -229,6 +247,14 @@ func (d *Dispatcher) stale(msg any) bool {
 		}
 		d.env.Send(Address{Actor: SchedulerName}, Proposed{Ref: m.Ref, Fate: FateRefused})
 		return true
+	case fireOverdue:
+		return d.firing == nil || m.ref != d.firing.due.Ref
+	case BurstAhead:
+		return d.term == 0 || m.Term != d.term
+	case burstNear:
+		return d.forecast.stop == nil || !m.at.Equal(d.forecast.at)
+	case BurstRead:
+		return m.Ref != d.forecast.ref
 	case dispatcherTick:
 		return m.n != d.ticks
 	case collected:
@@ -239,6 +265,8 @@ func (d *Dispatcher) stale(msg any) bool {
 		return m.term != d.term
 	case resend:
 		return d.resends.stale(m)
+	case renewalTurn:
+		return m.term != d.term
 	case offerTimer:
 		return m.term != d.term
 	case *orrerypb.OfferAccepted:
@@ -288,7 +316,7 @@ func (d *Dispatcher) lead(m LeadershipGained) {
 
 // reset discards all state of a leadership.
 func (d *Dispatcher) reset() {
-	for _, stop := range []func(){d.stopTick, d.stopCollect, d.offers.stop, d.holds.stop} {
+	for _, stop := range []func(){d.stopTick, d.stopCollect, d.offers.stop, d.holds.stop, d.forecast.stop} {
 		if stop != nil {
 			stop()
 		}
@@ -297,20 +325,23 @@ func (d *Dispatcher) reset() {
 		env: d.env, log: d.log,
 		ref: d.ref, ticks: d.ticks + 1, sessions: d.sessions, // never reused
 		heardEarly: d.heardEarly, earlyTerm: d.earlyTerm, handovers: d.handovers,
-		checks:     checks{begun: d.checks.begun},
-		proposals:  make(map[uint64]proposalHandler),
-		members:    make(map[string]*member),
-		attempts:   make(map[orrery.Fence]*attempt),
-		executions: make(map[orrery.ExecutionID][]*attempt),
-		toRead:     make(map[orrery.ExecutionID]bool),
-		finishes:   finishes{known: make(map[orrery.Fence]bool)},
-		resends:    make(resends),
-		strays:     make(map[orrery.Fence]stray),
-		running:    make(map[orrery.UID]int),
-		offers:     offers{unanswered: make(map[orrery.ExecutionID]int)},
-		ready:      readySweep{placed: make(map[orrery.ExecutionID]bool)},
-		unplaced:   unplaced{checkAt: make(map[orrery.ExecutionID]time.Duration)},
-		edits:      edits{jobs: make(map[string]bool)},
+		checks:      checks{begun: d.checks.begun},
+		proposals:   make(map[uint64]proposalHandler),
+		members:     make(map[string]*member),
+		attempts:    make(map[orrery.Fence]*attempt),
+		executions:  make(map[orrery.ExecutionID][]*attempt),
+		toRead:      make(map[orrery.ExecutionID]bool),
+		slotsToRead: make(map[orrery.ExecutionID][]int),
+		finishes:    finishes{known: make(map[report]bool)},
+		resends:     make(resends),
+		strays:      make(map[orrery.ExecutionID][]*stray),
+		running:     make(map[orrery.UID]int),
+		offers:      offers{unanswered: make(map[orrery.ExecutionID]int)},
+		ready:       readySweep{placed: make(map[orrery.ExecutionID]bool)},
+		unplaced: unplaced{
+			checkAt: make(map[orrery.ExecutionID]time.Duration), expired: make(map[orrery.ExecutionID]bool), calls: make(map[orrery.ExecutionID]bool),
+		},
+		edits: edits{jobs: make(map[string]bool)},
 		lines: lines{
 			byShape: make(map[string]*line), waiting: make(map[orrery.ExecutionID]inLine), grants: make(map[orrery.ExecutionID][]*grant),
 		},
@@ -355,6 +386,7 @@ func (d *Dispatcher) tick() {
 	}
 	d.armTick()
 	d.checkOverdue()
+	d.finishes.countTick(d.env.Boot())
 	d.checkFitness()
 	d.announce()
 	if !d.clock.Known() {
@@ -367,6 +399,7 @@ func (d *Dispatcher) tick() {
 	d.followClocks()
 	d.raiseVersion()
 	for _, m := range d.membersByName() {
+		m.claims = 0
 		d.advanceAttempts(m)
 		d.offerToAbsent(m)
 	}
@@ -390,6 +423,7 @@ func (d *Dispatcher) flush() {
 	if d.capacityFreed && d.phase == dispatcherPlacing {
 		d.placeWaiting()
 	}
+	d.fireRest()
 	d.capacityFreed = false
 	if !d.holds.failed || len(d.assigns) > 0 {
 		d.tellHolds(d.clock.now())
@@ -458,14 +492,16 @@ func (d *Dispatcher) batchSize() int {
 	return maxItems
 }
 
+// membersByName returns all members. The slice must not be modified.
 func (d *Dispatcher) membersByName() []*member {
-	members := make([]*member, 0, len(d.members))
-	for _, name := range slices.Sorted(maps.Keys(d.members)) {
-		members = append(members, d.members[name])
+	if d.sorted == nil {
+		d.sorted = slices.SortedFunc(maps.Values(d.members), func(a, b *member) int { return cmp.Compare(a.name, b.name) })
 	}
-	return members
+	return d.sorted
 }
 
 func (d *Dispatcher) send(m *member, msg any) {
-	d.env.Send(memberAddress(d.env, m.name, ExecutorName), msg)
+	if !m.removed() {
+		d.env.Send(memberAddress(d.env, m.name, ExecutorName), msg)
+	}
 }

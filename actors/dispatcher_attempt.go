@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -18,17 +17,20 @@ type attempt struct {
 	member string
 
 	incarnation uint64 // of the member at assignment
+	admission   uint64 // likewise; 0: it was no remote worker
 	cancelling  orrery.Reason
 	offer       time.Duration // the offer that its member must answer before it is sent; 0: none
 	awaited     bool          // the other attempts of its execution wait for that answer too
+	alone       bool          // it has waited for its turn, and waits for no other attempt
 
 	// Read from the state after the assignment; nil until then. The job's version is the one
 	// that the execution fired under.
 	execution *orrerypb.ExecutionRecord
 	record    *orrerypb.JobRecord
 	job       *orrery.Job
+	item      *orrerypb.Item // nil: its slot has none
 
-	cost         int  // processCost until its job is known
+	cost         int  // processCost until more is known
 	assignedHere bool // assigned under this leadership: no other leader has sent it
 	sent         bool // RunAttempt was sent, by this leader
 	refused      bool // the member reports that it never started, and never will
@@ -46,221 +48,6 @@ type attempt struct {
 	restartable bool // another start could happen elsewhere
 }
 
-// pageSize is how many executions one query requests: some milliseconds of the Store's time.
-const pageSize = 512
-
-func (d *Dispatcher) readOpen(after orrery.ExecutionID) {
-	d.openRef = d.query(func(ref uint64) any {
-		return ReadOpen{ReplyTo: DispatcherName, Ref: ref, After: after, Limit: pageSize, Lined: d.lines.reading}
-	})
-}
-
-// openRead mirrors a page of executions. The first pages have the attempts that were assigned
-// before this leadership, and later pages the executions that wait for resources.
-func (d *Dispatcher) openRead(m OpenRead) {
-	d.openRef = 0
-	for _, je := range m.Executions {
-		d.mirror(je)
-		d.lineRead(orrery.ExecutionID(je.Execution.GetId()), je)
-	}
-	if len(m.Executions) == pageSize {
-		d.readOpen(orrery.ExecutionID(m.Executions[pageSize-1].Execution.GetId()))
-		return
-	}
-	if d.lines.mustRead {
-		d.lines.mustRead, d.lines.reading = false, true
-		d.readOpen(0)
-		return
-	}
-	d.mirrored = true
-	for _, m := range d.membersByName() {
-		if m.unreconciled {
-			d.reconcile(m)
-		}
-	}
-	d.advance()
-}
-
-// mirror adds the running slots of an execution in the state.
-func (d *Dispatcher) mirror(je store.JobExecution) {
-	x := je.Execution
-	for i, slot := range x.GetSlots() {
-		if orrery.State(slot.GetState()) != orrery.StateRunning || x.GetElsewhere() {
-			continue
-		}
-		id := orrery.AttemptID{Execution: orrery.ExecutionID(x.GetId()), Slot: i, N: int(slot.GetN())}
-		a := d.assigned(id, orrery.Fence(slot.GetFence()), slot.GetMember(), slot.GetIncarnation())
-		if a.job != nil {
-			continue
-		}
-		a.execution, a.record, a.job = x, je.Record, &je.Definition.Job
-		if slot.GetOrphaned() {
-			a.markedOrphan, a.leaseEnd = true, d.member(a.member).deadline
-		}
-		d.setOrphan(a, a.orphan || a.markedOrphan)
-		a.restartable = restartable(*a.job, a.id.N)
-		d.running[orrery.UID(x.GetUid())]++
-		if reason := x.GetCancelling(); reason != "" {
-			a.cancelling = orrery.Reason(reason)
-		}
-		d.followEdits(a)
-		d.advanceAttempt(a)
-	}
-}
-
-// assigned records an attempt, once.
-func (d *Dispatcher) assigned(id orrery.AttemptID, fence orrery.Fence, to string, incarnation uint64) *attempt {
-	if a := d.attempts[fence]; a != nil {
-		return a
-	}
-	a := &attempt{id: id, fence: fence, member: to, incarnation: incarnation}
-	d.attempts[fence] = a
-	d.executions[id.Execution] = append(d.executions[id.Execution], a)
-	d.highestFence = max(d.highestFence, fence)
-	m := d.member(to)
-	m.attempts[fence] = a
-	d.setCost(a, processCost)
-	m.enqueue(fence)
-	return a
-}
-
-// enqueue adds an attempt to those that are sent when the member has capacity.
-func (m *member) enqueue(fence orrery.Fence) {
-	if i, found := slices.BinarySearch(m.unsent, fence); !found {
-		m.unsent = slices.Insert(m.unsent, i, fence)
-	}
-}
-
-// setCost sets the capacity that an attempt uses on its member.
-func (d *Dispatcher) setCost(a *attempt, cost int) {
-	m := d.member(a.member)
-	m.load += cost - a.cost
-	if a.sent || a.held {
-		m.busy += cost - a.cost
-	}
-	a.cost = cost
-}
-
-// drop forgets an attempt that has ended in the state, and frees its capacity.
-func (d *Dispatcher) drop(fence orrery.Fence) {
-	a := d.attempts[fence]
-	if a == nil {
-		return
-	}
-	delete(d.attempts, fence)
-	d.endOffer(a)
-	if a.execution != nil {
-		d.forgetRunning(orrery.UID(a.execution.GetUid()))
-	}
-	siblings := slices.DeleteFunc(d.executions[a.id.Execution], func(s *attempt) bool { return s == a })
-	if d.executions[a.id.Execution] = siblings; len(siblings) == 0 {
-		delete(d.executions, a.id.Execution)
-	}
-	m := d.member(a.member)
-	delete(m.attempts, fence)
-	d.setCost(a, 0)
-	d.runNext(m)
-	d.capacityFreed = true
-}
-
-func (d *Dispatcher) forgetRunning(uid orrery.UID) {
-	if d.running[uid]--; d.running[uid] == 0 {
-		delete(d.running, uid)
-	}
-}
-
-// happened follows the state's events about attempts and waiting executions.
-func (d *Dispatcher) happened(events []*orrerypb.Event) {
-	for _, e := range events {
-		id, fence := wire.ToAttempt(e.GetAttempt())
-		execution := orrery.ExecutionID(e.GetExecution())
-		switch e.GetKind() {
-		case store.EventAttemptAssigned:
-			if e.GetIncarnation() == 0 {
-				break // it runs elsewhere
-			}
-			a := d.assigned(id, fence, e.GetMember(), e.GetIncarnation())
-			a.assignedHere = true
-			d.endDoubt(e.GetAtNs())
-			d.awaitOffer(a)
-			delete(d.unplaced.checkAt, execution)
-			d.toRead[id.Execution] = true
-		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
-			if a := d.attempts[fence]; a != nil && a.job != nil && len(a.job.Uses) > 0 && e.GetOutcome() != uint32(orrery.OutcomeSucceeded) && d.env.Knob(KnobHoldInBackoff) {
-				d.lines.leaked = append(d.lines.leaked, a.job.Uses)
-			}
-			d.drop(fence)
-			if e.GetKind() != store.EventAttemptWithdrawn {
-				if first, end := d.retriesOf(execution); first < end { // they may be all that is left of it
-					d.toRead[execution] = true
-				}
-			} else if id.N > 1 { // its back-off has elapsed before, and the Scheduler is slow to repeat itself
-				d.backoffElapsed(BackoffElapsed{Execution: execution, Slot: id.Slot, N: id.N - 1})
-			}
-			if e.GetKind() == store.EventAttemptLost && d.env.Knob(KnobKeepLostSlot) {
-				d.member(e.GetMember()).load += processCost
-			}
-		case store.EventCancelling:
-			d.cancelling(execution, orrery.Reason(e.GetReason()))
-		case store.EventExecutionReady:
-			d.awaitMember(execution)
-			d.forgetRetries(execution) // of slots that were withdrawn
-			if e.GetLined() {
-				d.toRead[execution] = true
-			} else {
-				d.sweep(store.TurnOf(e.GetRank(), execution))
-			}
-		case store.EventExecutionClosed, store.EventSkipped, store.EventLeftLine, store.EventHeld:
-			delete(d.unplaced.checkAt, execution)
-			d.forgetRetries(execution)
-			d.leaveLine(execution)
-		case store.EventFileSeen:
-			d.fileSeen(execution, store.TurnOf(e.GetRank(), execution))
-		case store.EventWatchesChanged:
-			d.watches.stale = true
-		case store.EventJobPut:
-			d.jobEdited(e.GetJob(), orrery.UID(e.GetUid()))
-		case store.EventVersionRaised:
-			d.version = uint32(e.GetVersion())
-		case store.EventConfigSet:
-			d.configSet()
-		}
-	}
-}
-
-// readWanted requests the executions of newly assigned attempts and of strays.
-func (d *Dispatcher) readWanted() {
-	if d.readRef != 0 || len(d.toRead) == 0 {
-		return
-	}
-	ids := slices.Sorted(maps.Keys(d.toRead))
-	ids = ids[:min(len(ids), pageSize)]
-	for _, id := range ids {
-		delete(d.toRead, id)
-	}
-	d.reading = ids
-	d.readRef = d.query(func(ref uint64) any { return ReadExecutions{ReplyTo: DispatcherName, Ref: ref, IDs: ids} })
-}
-
-func (d *Dispatcher) executionsRead(m ExecutionsRead) {
-	ids := d.reading
-	d.readRef, d.reading = 0, nil
-	read := make(map[orrery.ExecutionID]store.JobExecution, len(m.Executions))
-	for _, je := range m.Executions {
-		read[orrery.ExecutionID(je.Execution.GetId())] = je
-	}
-	for _, id := range ids {
-		je := read[id]
-		d.resolveStrays(id, je)
-		d.retryRead(id, je)
-		d.lineRead(id, je)
-		d.unplacedRead(id, je)
-		if je.Execution != nil {
-			d.mirror(je)
-		}
-	}
-}
-
 // advanceAttempt takes the next step for an attempt, or repeats the last one.
 func (d *Dispatcher) advanceAttempt(a *attempt) {
 	m := d.member(a.member)
@@ -272,6 +59,8 @@ func (d *Dispatcher) advanceAttempt(a *attempt) {
 		d.markLost(a, orrery.ReasonSilent)
 	case a.orphan:
 		d.advanceOrphan(a)
+	case a.unstarted() && !m.holds(a.admission):
+		d.markLost(a, orrery.ReasonRefused)
 	case m.session == 0 && a.unstarted() && d.env.Boot() >= m.deadline:
 		d.markLost(a, orrery.ReasonSilent) // even if the job waits for its member
 	case m.session == 0: // the timeout for silent members decides
@@ -321,7 +110,7 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 	case !m.knowsParams && d.catalog.Scope(a.job.Scope()) != nil: // its scope was defined since, which this member would ignore
 		d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(orrery.ReasonRefused), Incarnation: a.incarnation})
 		return
-	case a.offer != 0, a.id.N == 1 && d.offers.unanswered[a.id.Execution] > 0:
+	case a.offer != 0, a.id.N == 1 && !a.alone && d.offers.unanswered[a.id.Execution] > 0:
 		return
 	case m.full():
 		m.enqueue(a.fence)
@@ -356,17 +145,22 @@ func (d *Dispatcher) secretsRead(read SecretsRead) {
 }
 
 func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
+	if !d.takes(m, a.job) {
+		d.askAbout(a, m)
+		return
+	}
 	x, definition := a.execution, a.record.GetJob()
-	values, err := store.ValuesOf(a.job, x)
+	values, err := store.ValuesOfSlot(a.job, x, a.item)
 	if err != nil { // every leader gets this error, so none has sent the attempt
 		result := &orrerypb.Result{Reason: string(orrery.ReasonParameters), Output: []byte(err.Error())}
-		d.attemptDone(&orrerypb.AttemptDone{Member: a.member, Attempt: a.ref(), Result: result})
+		d.attemptDone(&orrerypb.AttemptDone{Member: a.member, Admission: a.admission, Attempt: a.ref(), Result: result})
 		return
 	}
 	run := &orrerypb.RunAttempt{
 		Term:           d.term,
 		Session:        m.session,
 		Incarnation:    a.incarnation,
+		Admission:      a.admission,
 		Attempt:        a.ref(),
 		Job:            x.GetJobName(),
 		Uid:            x.GetUid(),
@@ -389,6 +183,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		Legacy:         a.job.Legacy,
 		ArchivesOutput: d.archives && a.job.History != orrery.NoHistory,
 	}
+	run.Index, run.Total = store.PositionOf(x, a.id.Slot, a.item)
 	if m.knowsParams { // 1.0.0 does not know Legacy; older members read the options as they were meant
 		run = wire.TranslateLegacy(run)
 	}
@@ -400,7 +195,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 // that heartbeat's delay.
 func (d *Dispatcher) startBy(a *attempt, m *member) int64 {
 	limit := a.job.StartDeadline
-	if limit == 0 || a.id.N > 1 || a.execution.GetBackfill() != 0 || !m.clock.known {
+	if limit == 0 || a.id.N > 1 || a.execution.GetBackfill() != 0 || a.execution.GetProgress() != nil || !m.clock.known {
 		return 0
 	}
 	from := wire.Time(a.execution.GetCreatedNs())
@@ -442,7 +237,7 @@ func (d *Dispatcher) setHeld(a *attempt, held bool) {
 // reconcile compares the attempts that a member holds with those assigned to it.
 func (d *Dispatcher) reconcile(m *member) {
 	held := make(map[orrery.Fence]bool, len(m.inventory))
-	d.forgetStrays(m)
+	clear(m.strays)
 	for _, h := range m.inventory {
 		_, fence := wire.ToAttempt(h.GetAttempt())
 		held[fence] = true
@@ -452,7 +247,7 @@ func (d *Dispatcher) reconcile(m *member) {
 	}
 	m.inventory, m.unreconciled = nil, false
 	for _, a := range m.byFence() {
-		d.setHeld(a, held[a.fence])
+		d.setHeld(a, held[a.fence] && a.admission == m.admission())
 		d.checkOrphan(a, m)
 	}
 	d.advanceAttempts(m)
@@ -503,6 +298,7 @@ func (l lossesProposed) settle(d *Dispatcher, p Proposed) {
 }
 
 func (d *Dispatcher) cancelling(execution orrery.ExecutionID, reason orrery.Reason) {
+	d.rereadTurns(execution)
 	for _, a := range d.executions[execution] {
 		a.cancelling = reason
 		d.advanceAttempt(a)
@@ -510,7 +306,7 @@ func (d *Dispatcher) cancelling(execution orrery.ExecutionID, reason orrery.Reas
 }
 
 func (d *Dispatcher) attemptStarted(m *orrerypb.AttemptStarted) {
-	a := d.current(m.GetAttempt(), m.GetMember())
+	a := d.current(m)
 	if a == nil || a.held || m.GetIncarnation() != d.member(a.member).incarnation {
 		return // a previous incarnation may have lost it since
 	}
@@ -521,9 +317,8 @@ func (d *Dispatcher) attemptStarted(m *orrerypb.AttemptStarted) {
 // attemptRefused declares an attempt lost immediately: it does not run on the member and never
 // will. It never started there either, unless the reason is ReasonRestarted.
 func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
-	_, fence := wire.ToAttempt(m.GetAttempt())
-	delete(d.strays, fence)
-	a := d.current(m.GetAttempt(), m.GetMember())
+	d.forgetStray(m.GetMember(), m.GetAttempt())
+	a := d.current(m)
 	if a == nil || !d.speaksFor(a, m.GetIncarnation()) {
 		return
 	}
@@ -533,17 +328,24 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 		return
 	}
 	a.refused = true
-	if m := d.member(a.member); a.cancelling == "" && (a.job == nil || d.catalog.Confinement(a.job).Admits(m.candidate())) { // otherwise the refusal was justified
+	if m := d.member(a.member); a.cancelling == "" && (a.job == nil || d.catalog.Confinement(a.job).Admits(m.candidate()) && d.takes(m, a.job)) { // otherwise the refusal was justified
 		m.refused, m.refusedAt = true, d.env.Boot()
 	}
 	d.markLost(a, orrery.ReasonRefused)
 }
 
+// aboutAttempt is a member's message about an attempt.
+type aboutAttempt interface {
+	GetMember() string
+	GetAdmission() uint64
+	GetAttempt() *orrerypb.AttemptRef
+}
+
 // current returns the attempt that a member's message is about, if it is assigned to that
 // member.
-func (d *Dispatcher) current(ref *orrerypb.AttemptRef, member string) *attempt {
-	_, fence := wire.ToAttempt(ref)
-	if a := d.attempts[fence]; a != nil && a.member == member {
+func (d *Dispatcher) current(m aboutAttempt) *attempt {
+	id, fence := wire.ToAttempt(m.GetAttempt())
+	if a := d.attempts[fence]; a != nil && a.id == id && a.member == m.GetMember() && a.admission == m.GetAdmission() {
 		return a
 	}
 	return nil

@@ -71,7 +71,7 @@ func (d *Dispatcher) inForce(job *orrery.Job) bool {
 // recordBoot records a boot id, and runs those of the due jobs that may run on the member, however
 // busy it is.
 func (d *Dispatcher) recordBoot(m *member, start string, due []*store.Definition) {
-	boot := &orrerypb.Boot{Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation}, Boot: start}
+	boot := &orrerypb.Boot{Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation, Admission: m.admission()}, Boot: start}
 	for _, def := range due {
 		if d.placement(&def.Job).Suits(m.candidate()) {
 			boot.Jobs, boot.Dates = append(boot.Jobs, def.Base()), append(boot.Dates, int32(def.Job.DateAt(d.config, d.clock.now())))

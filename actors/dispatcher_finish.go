@@ -3,6 +3,8 @@ package actors
 import (
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -10,12 +12,23 @@ import (
 
 // finishes queues results for the log, each once.
 type finishes struct {
-	known     map[orrery.Fence]bool
-	queue     []finish
-	failed    []finish      // not applied; proposed again at the next tick
-	busy      bool          // a Finish is pending
-	since     time.Duration // by Boot; when the last one was proposed
-	stopDelay func()        // stops the wait for finishEvery; nil: that has passed
+	known     map[report]bool
+	queue     []*orrerypb.FinishItem
+	failed    []*orrerypb.FinishItem // not applied; proposed again at the next tick
+	busy      bool                   // a Finish is pending
+	urgent    bool                   // the queue has a result that further slots of its execution wait for
+	since     time.Duration          // by Boot; when the last one was proposed
+	stopDelay func()                 // stops the wait for finishEvery; nil: that has passed
+
+	arrived   int           // results since countedAt
+	countedAt time.Duration // by Boot; the last tick
+	perSecond int           // results between the last two ticks
+}
+
+// countTick updates the rate of results.
+func (f *finishes) countTick(now time.Duration) {
+	f.perSecond = int(time.Duration(f.arrived) * time.Second / max(now-f.countedAt, 1))
+	f.arrived, f.countedAt = 0, now
 }
 
 // finishTurn is a timer of the Dispatcher: the next Finish may be proposed.
@@ -23,12 +36,13 @@ type finishTurn struct{ term uint64 }
 
 // finishEvery is the minimum time between two Finishes. Ends are less urgent than due times: under load
 // they share entries, which leaves the log and the disks to starts. The minimum does not apply to results
-// that can share an entry with a Fire, or that free capacity for which other executions wait.
+// that can share an entry with a Fire, or that free capacity or a turn for which others wait.
 const finishEvery = 20 * time.Millisecond
 
-type finish struct {
-	item   *orrerypb.FinishItem
-	member string // receives the acknowledgement
+// report identifies a result. It includes the sender, so that a forged result does not displace the true one.
+type report struct {
+	member string
+	fence  orrery.Fence
 }
 
 // maxFinishes bounds the pending results to a few entries' worth. Further ones are dropped, and
@@ -48,20 +62,25 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 	if d.env.Knob(KnobAckBeforeCommit) {
 		d.acknowledge(m.GetMember(), fence)
 	}
-	delete(d.strays, fence)
-	if a := d.current(m.GetAttempt(), m.GetMember()); a != nil {
+	d.forgetStray(m.GetMember(), m.GetAttempt())
+	if a := d.current(m); a != nil {
 		a.ended = true
 		d.setHeld(a, true)
+		p := a.execution.GetProgress()
+		d.finishes.urgent = d.finishes.urgent || p.GetWaiting()+p.GetDue() > 0
+	} else if sender := d.members[m.GetMember()]; fromRemote(m) && (sender == nil || !sender.mayClaim() || len(d.finishes.known) >= maxItems) {
+		return // it is repeated; results that are known to be due come first
 	} else if d.mirrored {
 		d.env.Emit(ProbeResultLate)
 	}
-	if d.finishes.known[fence] || len(d.finishes.known) >= maxFinishes {
+	key := report{m.GetMember(), fence}
+	if d.finishes.known[key] || len(d.finishes.known) >= maxFinishes {
 		return
 	}
-	d.finishes.known[fence] = true
-	d.finishes.queue = append(d.finishes.queue, finish{
-		item:   &orrerypb.FinishItem{Attempt: m.GetAttempt(), Result: m.GetResult()},
-		member: m.GetMember(),
+	d.finishes.known[key] = true
+	d.finishes.arrived++
+	d.finishes.queue = append(d.finishes.queue, &orrerypb.FinishItem{
+		Attempt: m.GetAttempt(), Result: m.GetResult(), Member: m.GetMember(), Admission: m.GetAdmission(),
 	})
 }
 
@@ -69,24 +88,25 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 // has passed share the next one. more says that a Fire or an Assign follows at once, in the same entry.
 func (d *Dispatcher) proposeFinish(more bool) {
 	f := &d.finishes
-	if f.busy || len(f.queue) == 0 || f.stopDelay != nil && !more && !d.ready.backlogged {
+	if f.busy || len(f.queue) == 0 || f.stopDelay != nil && !more && !f.urgent && !d.ready.backlogged {
 		return
 	}
 	if f.stopDelay != nil {
 		f.stopDelay()
 		f.stopDelay = nil
 	}
-	n := min(d.batchSize(), len(f.queue))
+	n := 0
+	for most, size := min(d.batchSize(), len(f.queue)), 0; n < most && size < maxBatchBytes; n++ { // results may hold long lists
+		size += proto.Size(f.queue[n])
+	}
 	batch := f.queue[:n:n]
 	f.queue, f.busy, f.since = f.queue[n:], true, d.env.Boot()
-	command := &orrerypb.Finish{}
-	for _, one := range batch {
-		command.Items = append(command.Items, one.item)
-	}
+	f.urgent = f.urgent && len(f.queue) > 0
+	command := &orrerypb.Finish{Items: batch}
 	d.submit(Propose{Command: d.stamp(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: command}}), More: more}, finishProposed{batch})
 }
 
-type finishProposed struct{ batch []finish }
+type finishProposed struct{ batch []*orrerypb.FinishItem }
 
 // settle acknowledges results that are in the state. Only an applied Finish proves that, even
 // if it changed nothing; otherwise it is proposed again.
@@ -100,10 +120,10 @@ func (f finishProposed) settle(d *Dispatcher, p Proposed) {
 		d.finishes.failed = append(d.finishes.failed, f.batch...)
 		return
 	}
-	for _, f := range f.batch {
-		fence := orrery.Fence(f.item.GetAttempt().GetFence())
-		delete(d.finishes.known, fence)
-		d.acknowledge(f.member, fence)
+	for _, item := range f.batch {
+		fence := orrery.Fence(item.GetAttempt().GetFence())
+		delete(d.finishes.known, report{item.GetMember(), fence})
+		d.acknowledge(item.GetMember(), fence)
 	}
 }
 

@@ -102,7 +102,7 @@ func (d *Dispatcher) promptMajority() bool {
 func (d *Dispatcher) cutOffFromWorkers() bool {
 	alive, unreached := 0, 0
 	for _, m := range d.members {
-		if m.known && !m.roster.Server && m.roster.Status <= MemberSuspect {
+		if m.known && !m.roster.Server && !m.remote() && m.roster.Status <= MemberSuspect {
 			if alive++; !d.inTouch(m) {
 				unreached++
 			}

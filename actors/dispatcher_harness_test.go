@@ -217,8 +217,10 @@ func (k *dispatcherHarness) depose() {
 	k.lead()
 }
 
-func (k *dispatcherHarness) incarnationOf(name string) uint64 {
-	return k.roster[slices.IndexFunc(k.roster, func(m Member) bool { return m.Name == name })].Incarnation
+func (k *dispatcherHarness) incarnationOf(name string) uint64 { return k.listed(name).Incarnation }
+
+func (k *dispatcherHarness) listed(name string) *Member {
+	return &k.roster[slices.IndexFunc(k.roster, func(m Member) bool { return m.Name == name })]
 }
 
 // heartbeat is the next one of a member, in the session that it was granted.
@@ -226,10 +228,10 @@ func (k *dispatcherHarness) heartbeat(name string) *orrerypb.Heartbeat {
 	k.seqs[name]++
 	h := &orrerypb.Heartbeat{
 		Member: name, Incarnation: k.incarnationOf(name), Term: k.term, Session: k.session[name], Seq: k.seqs[name],
-		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name], KnowsParams: true, Resources: k.has[name], RunAs: k.runAs[name],
+		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name], KnowsParams: true, KnowsItems: true, Resources: k.has[name], RunAs: k.runAs[name],
 	}
 	h.Inventory, h.Lineage, h.AcceptsOffers = h.GetSession() == 0, k.lineage[name], k.offers
-	h.Lags = slices.Contains(k.lagging, name)
+	h.Lags, h.Admission = slices.Contains(k.lagging, name), k.listed(name).Remote.Admission
 	return h
 }
 
@@ -300,12 +302,12 @@ func (k *dispatcherHarness) theRun(name string) *orrerypb.RunAttempt {
 }
 
 func (k *dispatcherHarness) starts(name string, r *orrerypb.RunAttempt) {
-	k.give(&orrerypb.AttemptStarted{Term: k.term, Attempt: r.GetAttempt(), Member: name, Incarnation: k.incarnationOf(name)})
+	k.give(&orrerypb.AttemptStarted{Term: k.term, Attempt: r.GetAttempt(), Member: name, Incarnation: k.incarnationOf(name), Admission: k.listed(name).Remote.Admission})
 	k.settle()
 }
 
 func (k *dispatcherHarness) finishes(name string, r *orrerypb.RunAttempt, result orrery.Result) {
-	k.give(&orrerypb.AttemptDone{Member: name, Incarnation: k.incarnationOf(name), Attempt: r.GetAttempt(), Result: wire.FromResult(result)})
+	k.give(&orrerypb.AttemptDone{Member: name, Incarnation: k.incarnationOf(name), Attempt: r.GetAttempt(), Result: wire.FromResult(result), Admission: k.listed(name).Remote.Admission})
 	k.settle()
 	k.pass(finishEvery)
 	k.settle()

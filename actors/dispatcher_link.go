@@ -72,12 +72,12 @@ func (l *link) count(lost bool) {
 }
 
 // ownLinksPoor reports whether the links to three in four members are poor, and to no server good. Then the fault is
-// the leader's, or the whole network's. Members that are silent or of an older release do not count.
+// the leader's, or the whole network's. Members that are silent, remote or of an older release do not count.
 // toMajority reports whether the servers behind such links could elect another leader.
 func (d *Dispatcher) ownLinksPoor() (yes, toMajority bool) {
 	heard, poor, poorServers := 0, 0, 0
 	for _, m := range d.members {
-		if !m.link.measured || d.env.Boot()-m.heardAt >= silentBeats*d.config.HeartbeatEvery {
+		if !m.link.measured || m.remote() || d.env.Boot()-m.heardAt >= silentBeats*d.config.HeartbeatEvery {
 			continue
 		}
 		if heard++; m.link.poor {

@@ -31,7 +31,7 @@ const (
 	offerTries = 6
 
 	// askAllAt is the repetition at which all other members are asked too. Machines often fail
-	// together, and the job would otherwise wait for each in turn.
+	// together, and the job would otherwise wait for each in turn. Remote workers count apart, by scope.
 	askAllAt = 2
 )
 
@@ -101,7 +101,7 @@ func (d *Dispatcher) awaitOffer(a *attempt) {
 	if !m.offers.pending() {
 		return
 	}
-	a.offer, a.awaited = m.offers.latest, !d.behindPoorLink(m)
+	a.offer, a.awaited = m.offers.latest, !a.alone && !d.behindPoorLink(m)
 	m.offers.waiting = append(m.offers.waiting, a)
 	if a.awaited {
 		d.offers.unanswered[a.id.Execution]++
@@ -135,7 +135,10 @@ func (d *Dispatcher) offerAccepted(answer *orrerypb.OfferAccepted) {
 	o.accepted, o.roundTrip, o.tries, o.absent = sent, d.env.Boot()-sent, 0, false
 	for len(o.waiting) > 0 && o.waiting[0].offer <= sent {
 		a := o.waiting[0]
-		if o.waiting = o.waiting[1:]; d.endOffer(a) {
+		if o.waiting = o.waiting[1:]; a.alone && a.offer != 0 {
+			d.endOffer(a)
+			d.advanceAttempt(a)
+		} else if d.endOffer(a) {
 			for _, sibling := range d.executions[a.id.Execution] {
 				d.advanceAttempt(sibling)
 			}
@@ -146,7 +149,7 @@ func (d *Dispatcher) offerAccepted(answer *orrerypb.OfferAccepted) {
 // repeatOffers repeats the unanswered offers, and gives up on members that have missed too many.
 func (d *Dispatcher) repeatOffers() {
 	d.offers.stop = nil
-	members, rollCall := d.membersByName(), false
+	members, rollCall := d.membersByName(), map[string]bool{} // by the scope of a remote worker; "": other members
 	for _, m := range members {
 		o := &m.offers
 		if !o.pending() || o.absent || m.session == 0 {
@@ -158,14 +161,16 @@ func (d *Dispatcher) repeatOffers() {
 			d.advanceAttempts(m)
 			continue
 		}
-		rollCall = rollCall || o.tries == askAllAt
+		if o.tries == askAllAt {
+			rollCall[m.roster.Remote.Scope] = true
+		}
 		if d.env.Boot()-o.latest >= offerEvery/2 || o.tries > 1 { // else the offer has only just left
 			d.sendOffer(m)
 		}
 		d.armOffers()
 	}
 	for _, m := range members {
-		if rollCall && !m.offers.pending() && d.eligible(m) {
+		if rollCall[m.roster.Remote.Scope] && !m.offers.pending() && d.eligible(m) {
 			if d.offer(m); m.offers.queued {
 				m.offers.tries = askAllAt
 			}
@@ -190,11 +195,11 @@ func (d *Dispatcher) offerToAbsent(m *member) {
 }
 
 // withdrawOffered withdraws an attempt whose member is absent. It also withdraws the other attempts of
-// the execution, if all are first attempts and none has started.
+// the execution, if all are first attempts and none has started, unless they take turns.
 func (d *Dispatcher) withdrawOffered(a *attempt) {
 	d.markLost(a, orrery.ReasonSilent)
 	siblings := d.executions[a.id.Execution]
-	if slices.ContainsFunc(siblings, func(s *attempt) bool { return s.id.N > 1 || !s.unstarted() }) {
+	if a.execution.GetProgress() != nil || slices.ContainsFunc(siblings, func(s *attempt) bool { return s.id.N > 1 || !s.unstarted() }) {
 		return
 	}
 	for _, s := range siblings {

@@ -19,7 +19,7 @@ import (
 // vouchesFor reports whether a member can know if an attempt still runs. Older releases report no
 // lineage, and are believed.
 func (m *member) vouchesFor(a *attempt) bool {
-	return a.held || len(m.lineage) == 0 || slices.Contains(m.lineage, a.incarnation)
+	return a.admission == m.admission() && (a.held || len(m.lineage) == 0 || slices.Contains(m.lineage, a.incarnation))
 }
 
 // speaksFor reports whether an incarnation of an attempt's member is known to vouch for it. An order can reach a

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -16,10 +15,12 @@ import (
 //
 // A call to a server costs far less than a process: a connection and a few pages of memory, against
 // megabytes and a core. At equal cost a member could not sustain a few hundred calls a second, as
-// each is held until its end is committed.
+// each is held until its end is committed. A member whose operator has set no limit holds more
+// still, so that a burst need not wait for the ends of its first calls.
 const (
-	processCost = 32
-	callCost    = 1
+	processCost   = 128
+	callCost      = 4
+	denseCallCost = 1
 )
 
 // costOf returns the cost of an attempt.
@@ -29,6 +30,16 @@ func costOf(executor string) int {
 	}
 	return processCost
 }
+
+// charged returns what a cost counts for on a member.
+func charged(cost int, denseCalls bool) int {
+	if cost == callCost && denseCalls {
+		return denseCallCost
+	}
+	return cost
+}
+
+func (m *member) charge(cost int) int { return charged(cost, m.denseCalls) }
 
 // readySweep scans the executions that wait for members, in order, page by page, while there is
 // capacity.
@@ -49,10 +60,6 @@ type readySweep struct {
 // previous one, up to pageSize.
 const firstPage = 32
 
-// maxPlaces bounds the members in one Fire: each takes about twenty bytes, and an entry holds a
-// megabyte. Further fires wait for an Assign.
-const maxPlaces = 8192
-
 // candidates returns the members on which attempts can be placed now.
 func (d *Dispatcher) candidates() []orrery.Candidate { return d.candidatesSince(time.Time{}) }
 
@@ -68,6 +75,9 @@ func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 		if d.eligible(m) {
 			c := m.candidate()
 			c.Drains, c.Lags = d.paused(m, pauses), m.lags || d.behindPoorLink(m)
+			if m.remote() && d.env.Knob(KnobPlaceOnAnyWorker) {
+				c.Remote = orrery.Remote{}
+			}
 			all = append(all, c)
 		}
 	}
@@ -77,7 +87,8 @@ func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 func (m *member) candidate() orrery.Candidate {
 	return orrery.Candidate{
 		Member: m.name, Tags: m.roster.Tags, Running: m.load + m.reserved,
-		Slots: m.capacity, Executors: m.executors, Has: m.resources, NoParams: !m.knowsParams, RunAs: m.runAs, TagsLost: m.tagsLost(),
+		Slots: m.capacity, Executors: m.executors, Has: m.resources, NoParams: !m.knowsParams, NoItems: !m.knowsItems,
+		RunAs: m.runAs, TagsLost: m.tagsLost(), Remote: m.roster.Remote,
 	}
 }
 
@@ -145,15 +156,16 @@ func (d *Dispatcher) reserve(candidates []orrery.Candidate, names []string, cost
 	var places []reservation
 	for _, name := range names {
 		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == name })
-		candidates[i].Running += cost
 		m := d.members[name]
+		cost := m.charge(cost)
+		candidates[i].Running += cost
 		m.reserved += cost
 		d.offer(m)
 		incarnation := m.incarnation
 		if d.env.Knob(KnobAssignWithoutSession) {
 			incarnation = m.roster.Incarnation
 		}
-		places = append(places, reservation{&orrerypb.Place{Member: name, Incarnation: incarnation}, cost})
+		places = append(places, reservation{&orrerypb.Place{Member: name, Incarnation: incarnation, Admission: m.admission()}, cost})
 	}
 	return places
 }
@@ -191,47 +203,6 @@ func (d *Dispatcher) release(places []reservation) {
 			m.reserved = max(0, m.reserved-p.cost)
 		}
 	}
-}
-
-// fireDue chooses members for the fires that may start immediately, and proposes all fires. While
-// older executions wait for capacity, new ones queue behind them.
-func (d *Dispatcher) fireDue(m FireDue) {
-	if d.stepping || m.At.Sub(d.clock.now()) > d.config.MaxClockSkew { // decided by a time that is known to be wrong
-		fireProposed{ref: m.Ref}.settle(d, Proposed{Fate: FateRefused})
-		return
-	}
-	d.tellHolds(later(m.At, d.clock.now()))
-	candidates := d.candidatesSince(m.At)
-	if d.phase != dispatcherPlacing {
-		d.env.Emit(ProbeFireHeldBack)
-	}
-	command, round := &orrerypb.Fire{}, d.newRound(candidates)
-	var places []reservation
-	slices.SortStableFunc(m.Items, func(a, b DueItem) int { return b.Priority - a.Priority })
-	for _, due := range m.Items {
-		item := due.Item
-		if due.Start && !d.ready.backlogged && len(places) < maxPlaces {
-			round.serve(store.LastTurn(due.Priority))
-			if chosen := d.choose(due.Placement, candidates, due.Key); chosen != nil {
-				item = &orrerypb.FireItem{Uid: item.GetUid(), Version: item.GetVersion(), Decision: item.GetDecision(), Members: placesOf(chosen)}
-				places = append(places, chosen...)
-			}
-		}
-		command.Items = append(command.Items, item)
-	}
-	d.proposeFinish(true)
-	d.submit(Propose{Command: &orrerypb.Command{AtNs: wire.Nanos(m.At), Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: command}}}, fireProposed{m.Ref, wire.Nanos(m.At), places})
-}
-
-type fireProposed struct {
-	ref    uint64 // of the Scheduler's FireDue
-	stamp  int64
-	places []reservation
-}
-
-func (f fireProposed) settle(d *Dispatcher, p Proposed) {
-	d.settleReservations(p.Fate, f.stamp, f.places)
-	d.env.Send(Address{Actor: SchedulerName}, Proposed{Ref: f.ref, Fate: p.Fate, Answer: p.Answer})
 }
 
 // sweep tries to place waiting executions, from a given one on. Capacity that has just become free
@@ -283,6 +254,7 @@ func (d *Dispatcher) readyRead(m ReadyRead) {
 		return
 	}
 	round.serve(lastTurn)
+	d.placeItems(candidates, round, true)
 	if more {
 		r.firstUnplaced, r.memberFull = earlier(r.firstUnplaced, r.after+1), true
 	}
@@ -309,6 +281,9 @@ func (d *Dispatcher) endSweep() {
 func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candidate) bool {
 	x := je.Execution
 	p := d.catalog.Placement(&je.Definition.Job, d.config)
+	if d.awaitsWorker(p) {
+		return false
+	}
 	candidates = homeOf(x).choose(candidates, p)
 	places := d.choose(p, candidates, x.GetId())
 	if places == nil {
@@ -377,7 +352,7 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 		}
 		if a.grant != nil {
 			if a.grant.settled = true; !again || p.Answer.GetStale() {
-				d.toRead[id] = true
+				d.readSlot(id, a.grant.slot)
 			}
 		}
 		if a.swept {
@@ -400,6 +375,7 @@ func (d *Dispatcher) placeWaiting() {
 	round := d.newRound(candidates)
 	if hasCapacity(candidates) {
 		d.placeRetries(candidates, round, retryBatch)
+		d.placeItems(candidates, round, false)
 		if r := &d.ready; r.firstWaiting != 0 && (r.ref == 0 || r.firstWaiting < r.from || r.firstUnplaced != 0) {
 			d.sweep(r.firstWaiting) // unless the current sweep has yet to come to all that wait
 		}

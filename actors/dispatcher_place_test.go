@@ -29,11 +29,11 @@ func TestSlotsBoundAMembersAttempts(t *testing.T) {
 
 func TestAnHTTPCallTakesAPartOfASlot(t *testing.T) {
 	k := harnessWithSessions(t, orrery.Job{Executor: orrery.ExecutorHTTP}, "m1")
-	for range 2*processCost + 3 {
+	for range 64 + 3 {
 		k.trigger()
 	}
 	runs := k.runs("m1")
-	if len(runs) != 2*processCost {
+	if len(runs) != 64 {
 		t.Fatalf("it was sent %d calls with 2 slots", len(runs))
 	}
 	k.forget()

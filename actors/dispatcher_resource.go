@@ -66,6 +66,7 @@ type inLine struct {
 // after the proposal's outcome: only then are its attempts known with their amounts.
 type grant struct {
 	def     *store.Definition
+	slot    int // the first that it is for
 	places  []reservation
 	settled bool
 }
@@ -84,7 +85,7 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 	l := &d.lines
 	if grants := l.grants[id]; grants != nil {
 		d.capacityFreed = true
-		if l.grants[id] = slices.DeleteFunc(grants, d.releaseSettled); len(l.grants[id]) > 0 {
+		if l.grants[id] = slices.DeleteFunc(grants, func(g *grant) bool { return d.releaseSettled(g, je) }); len(l.grants[id]) > 0 {
 			return
 		}
 		delete(l.grants, id)
@@ -98,7 +99,7 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 		return
 	}
 	job := &je.Definition.Job
-	shape := fmt.Sprintf("%v %q %q %v %d %d %t", job.Uses, job.Tags, job.Executor, homeOf(x), job.Targets, job.Compat, job.TakesParams())
+	shape := fmt.Sprintf("%v %q %q %v %d %d %t %t", job.Uses, job.Tags, job.Executor, homeOf(x), job.Targets, job.Compat, job.TakesParams(), job.Each.IsZero())
 	if scope := job.Scope(); scope != "" { // it may be defined at any time
 		shape += fmt.Sprintf(" %q %q", scope, job.ExecutorConfig["su"])
 	}
@@ -113,11 +114,13 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 	}
 }
 
-func (d *Dispatcher) releaseSettled(g *grant) bool {
-	if g.settled {
-		d.release(g.places)
+// releaseSettled releases a grant if its proposal is settled and its slot was read, and reports whether it did.
+func (d *Dispatcher) releaseSettled(g *grant, je store.JobExecution) bool {
+	if !g.settled || je.Some != nil && je.Slot(g.slot) == nil {
+		return false
 	}
-	return g.settled
+	d.release(g.places)
+	return true
 }
 
 // leaveLine removes an execution from its line, if it is in one.
@@ -140,8 +143,10 @@ func (d *Dispatcher) leaveLine(id orrery.ExecutionID) {
 
 // checkLines starts a round, and reads the executions whose Assign was not applied.
 func (d *Dispatcher) checkLines() {
-	for id := range d.lines.grants {
-		d.toRead[id] = true
+	for id, grants := range d.lines.grants {
+		for _, g := range grants {
+			d.readSlot(id, g.slot)
+		}
 	}
 	d.capacityFreed = d.capacityFreed || len(d.lines.waiting) > 0 || len(d.retries) > 0
 }
@@ -258,31 +263,32 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 
 func compareHeads(a, b head) int { return cmp.Compare(a.turn, b.turn) }
 
-// countUsed adds up what attempts and grants use. The cluster's resources count once for an execution.
+// countUsed adds up what attempts and grants use. The cluster's resources count once for an execution, or for each item.
 func (r *round) countUsed() {
 	byMember := map[string]map[string]int64{}
 	for i := range r.candidates {
 		r.candidates[i].Used = map[string]int64{}
 		byMember[r.candidates[i].Member] = r.candidates[i].Used
 	}
-	count := func(id orrery.ExecutionID, member string, uses map[string]int64) {
-		r.hold(id, uses)
+	count := func(id orrery.ExecutionID, member string, job *orrery.Job) {
+		uses := r.d.catalog.Uses(job)
+		if len(uses) == 0 {
+			return
+		}
+		r.hold(id, job, uses)
 		if used := byMember[member]; used != nil && !r.d.env.Knob(KnobIgnoreMemberResources) {
 			addTo(used, uses)
 		}
 	}
 	for _, a := range r.d.attempts {
-		if a.job == nil {
-			continue
-		}
-		if uses := r.d.catalog.Uses(a.job); len(uses) > 0 {
-			count(a.id.Execution, a.member, uses)
+		if a.job != nil {
+			count(a.id.Execution, a.member, a.job)
 		}
 	}
 	for id, grants := range r.d.lines.grants {
 		for _, g := range grants {
 			for _, p := range g.places {
-				count(id, p.place.GetMember(), r.d.catalog.Uses(&g.def.Job))
+				count(id, p.place.GetMember(), &g.def.Job)
 			}
 		}
 	}
@@ -291,9 +297,9 @@ func (r *round) countUsed() {
 	}
 }
 
-func (r *round) hold(id orrery.ExecutionID, uses map[string]int64) {
+func (r *round) hold(id orrery.ExecutionID, job *orrery.Job, uses map[string]int64) {
 	if !r.holding[id] {
-		r.holding[id] = true
+		r.holding[id] = job.Each.IsZero()
 		addTo(r.used, uses)
 	}
 }
@@ -308,7 +314,11 @@ func (r *round) serve(before store.Turn) {
 		if r.heads = r.heads[1:]; r.d.env.Knob(KnobServeLatestFirst) && h.retry == nil {
 			h.waiter = h.line.waiters[len(h.line.waiters)-1]
 		}
-		if !r.offer(h) {
+		next := r.offer(h)
+		if h.retry != nil && !h.retry.placed && h.retry.isItem() { // its other items lack the same, and it is kept only once
+			r.heads = slices.DeleteFunc(r.heads, func(other head) bool { return other.turn == h.turn && other.retry != nil && other.retry.isItem() })
+		}
+		if !next {
 			continue
 		}
 		if i := h.line.find(h.turn + 1); i < len(h.line.waiters) {
@@ -346,7 +356,7 @@ func (r *round) offer(h head) bool {
 	case starved || overdue && (len(lacks) > 1 || len(lacks) == 1 && !fits):
 		d.env.Emit(ProbeKeptSeveral)
 		d.lines.starved = id
-		r.hold(id, uses)
+		r.hold(id, &h.line.def.Job, uses)
 		r.take(h, members)
 	case fits && len(lacks) == 1:
 		d.env.Emit(ProbeKeptResource)
@@ -404,7 +414,7 @@ func (r *round) choose(h head) (members []string, fits bool) {
 	}
 	if h.retry != nil {
 		members = r.d.chooseRetry(h.retry, ranked)
-	} else {
+	} else if !r.d.awaitsWorker(p) {
 		members = p.Choose(ranked, uint64(h.turn.Execution()))
 	}
 	return members, !slices.ContainsFunc(ranked, func(c orrery.Candidate) bool { return c.Running >= short && slices.Contains(members, c.Member) })
@@ -436,11 +446,11 @@ func (r *round) take(h head, members []string) {
 func (r *round) place(h head, members []string) {
 	d, id, job := r.d, h.turn.Execution(), &h.line.def.Job
 	g := &grant{def: h.line.def, places: d.reserve(slices.Clone(r.candidates), members, costOfJob(job))}
-	r.hold(id, d.catalog.Uses(job))
+	r.hold(id, job, d.catalog.Uses(job))
 	r.take(h, members)
 	item := d.firstAttempts(uint64(id), h.version, g.places)
 	if h.retry != nil {
-		h.retry.placed, h.retry.member = true, members[0]
+		h.retry.placed, h.retry.member, g.slot = true, members[0], h.retry.slot
 		item.Slots[0].Slot, item.Slots[0].N = uint32(h.retry.slot), uint32(h.retry.n+1)
 	}
 	d.leaveLine(id)

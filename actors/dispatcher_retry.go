@@ -13,11 +13,13 @@ import (
 // retry is a slot whose next attempt is due.
 type retry struct {
 	execution orrery.ExecutionID
-	slot, n   int                 // n: the attempt that ended
-	read      *store.JobExecution // nil: not yet
-	placed    bool                // a proposal is pending
-	member    string              // that was last chosen for it
-	since     time.Duration       // by Boot; when it began to wait for an absent member; 0: it does not
+	slot, n   int                  // n: the attempt that ended
+	read      *store.JobExecution  // nil: not yet
+	record    *orrerypb.SlotRecord // with read
+	turn      bool                 // it is the first attempt of a slot that takes turns; see dispatcher_turn.go
+	placed    bool                 // a proposal is pending
+	member    string               // that was last chosen for it
+	since     time.Duration        // by Boot; when it began to wait for an absent member; 0: it does not
 }
 
 // retryBatch is how many waiting retries are examined when capacity becomes free. Each tick
@@ -27,14 +29,24 @@ const retryBatch = 64
 // backoffElapsed adds a slot whose next attempt is due. The Scheduler repeats this while the
 // timer is in the state.
 func (d *Dispatcher) backoffElapsed(m BackoffElapsed) {
-	key := &retry{execution: m.Execution, slot: m.Slot, n: m.N}
-	i, found := slices.BinarySearchFunc(d.retries, key, compareRetries)
-	if !found {
-		d.retries = slices.Insert(d.retries, i, key)
-	} else if d.retries[i].n < m.N {
-		d.retries[i] = key
+	if i, found := d.findRetry(m.Execution, m.Slot); !found || d.retries[i].n < m.N {
+		d.putRetry(&retry{execution: m.Execution, slot: m.Slot, n: m.N})
 	}
-	d.toRead[m.Execution] = true
+	d.readSlot(m.Execution, m.Slot)
+}
+
+// findRetry returns the position of a slot among the retries, or where it would be.
+func (d *Dispatcher) findRetry(id orrery.ExecutionID, slot int) (i int, found bool) {
+	return slices.BinarySearchFunc(d.retries, &retry{execution: id, slot: slot}, compareRetries)
+}
+
+// putRetry adds a retry, in the place of any other for its slot.
+func (d *Dispatcher) putRetry(r *retry) {
+	if i, found := d.findRetry(r.execution, r.slot); found {
+		d.retries[i] = r
+	} else {
+		d.retries = slices.Insert(d.retries, i, r)
+	}
 }
 
 func compareRetries(a, b *retry) int {
@@ -44,15 +56,23 @@ func compareRetries(a, b *retry) int {
 // retryRead updates the retries of an execution with its current state, and drops those it no
 // longer waits for.
 func (d *Dispatcher) retryRead(id orrery.ExecutionID, je store.JobExecution) {
-	d.eachRetry(id, func(r *retry) (keep bool) {
-		slots := je.Execution.GetSlots()
-		if r.slot >= len(slots) || orrery.State(slots[r.slot].GetState()) != orrery.StateBackoff || int(slots[r.slot].GetN()) != r.n {
-			return false
+	if first, end := d.retriesOf(id); first == end {
+		return
+	}
+	if je.Some == nil { // all slots were read, so there are no others
+		first, _ := d.findRetry(id, len(je.Execution.GetSlots()))
+		_, end := d.retriesOf(id)
+		d.retries = slices.Delete(d.retries, first, end)
+	}
+	for number, slot := range je.Slots() {
+		switch i, found := d.findRetry(id, number); {
+		case !found:
+		case orrery.State(slot.GetState()) != orrery.StateBackoff || int(slot.GetN()) != d.retries[i].n:
+			d.retries = slices.Delete(d.retries, i, i+1)
+		default:
+			d.retries[i].read, d.retries[i].record, d.capacityFreed = &je, slot, true
 		}
-		r.read = &je
-		d.capacityFreed = true
-		return true
-	})
+	}
 	first, end := d.retriesOf(id)
 	if left := d.retries[first:end]; d.phase == dispatcherPlacing && len(left) > 0 && d.stranded(left) {
 		d.awaitMembers(left, d.candidates()) // one may have returned since the last tick
@@ -61,50 +81,41 @@ func (d *Dispatcher) retryRead(id orrery.ExecutionID, je store.JobExecution) {
 }
 
 func (d *Dispatcher) forgetRetries(id orrery.ExecutionID) {
-	d.eachRetry(id, func(*retry) bool { return false })
+	first, end := d.retriesOf(id)
+	d.retries = slices.Delete(d.retries, first, end)
 }
 
 // retriesOf returns the position of the retries of an execution.
 func (d *Dispatcher) retriesOf(id orrery.ExecutionID) (first, end int) {
-	first, _ = slices.BinarySearchFunc(d.retries, &retry{execution: id}, compareRetries)
-	end, _ = slices.BinarySearchFunc(d.retries, &retry{execution: id + 1}, compareRetries)
+	first, _ = d.findRetry(id, 0)
+	end, _ = d.findRetry(id+1, 0)
 	return first, end
-}
-
-func (d *Dispatcher) eachRetry(id orrery.ExecutionID, keep func(*retry) bool) {
-	first, end := d.retriesOf(id)
-	kept := d.retries[:first]
-	for _, r := range d.retries[first:end] {
-		if keep(r) {
-			kept = append(kept, r)
-		}
-	}
-	d.retries = append(kept, d.retries[end:]...)
 }
 
 // retryProposed handles the outcome of an Assign for a retry: the attempt was assigned or, with
 // again, is placed again at the next tick.
 func (d *Dispatcher) retryProposed(id orrery.ExecutionID, slot, n int, again bool) {
-	d.eachRetry(id, func(r *retry) bool {
-		if r.slot != slot || r.n != n {
-			return true
-		}
-		r.placed, r.read = false, nil
-		return again
-	})
+	switch i, found := d.findRetry(id, slot); {
+	case !found, d.retries[i].n != n:
+	case again, d.retries[i].turn:
+		d.retries[i].placed, d.retries[i].read = false, nil
+	default:
+		d.retries = slices.Delete(d.retries, i, i+1)
+	}
 }
 
 // checkRetries examines all retries. Retries whose proposal was not applied are read again first.
 func (d *Dispatcher) checkRetries() {
 	for _, r := range d.retries {
 		if r.read == nil && !r.placed {
-			d.toRead[r.execution] = true
+			d.readSlot(r.execution, r.slot)
 		}
 	}
 	if d.phase == dispatcherPlacing && len(d.retries) > 0 {
 		candidates := d.candidates()
 		d.awaitMembers(d.retries, candidates)
 		d.placeRetries(candidates, d.newRound(candidates), len(d.retries))
+		d.passOverAbsent()
 		for i := 0; i < len(d.retries); {
 			first, end := d.retriesOf(d.retries[i].execution)
 			d.reportStranded(d.retries[first:end])
@@ -117,14 +128,14 @@ func (d *Dispatcher) checkRetries() {
 // execution are being withdrawn: if all are, the execution is placed anew, and this slot would become its only one.
 func (d *Dispatcher) placeable(r *retry) bool {
 	withdrawing := func(a *attempt) bool { return a.losing || a.maybeLost }
-	return r.read != nil && !r.placed && (r.n > 0 || !slices.ContainsFunc(d.executions[r.execution], withdrawing))
+	return r.read != nil && !r.placed && (r.n > 0 || r.turn || !slices.ContainsFunc(d.executions[r.execution], withdrawing))
 }
 
 // placeRetries chooses members for waiting retries, oldest executions first. Retries that use
-// resources are left to the round.
+// resources are left to the round, and items to [Dispatcher.placeItems].
 func (d *Dispatcher) placeRetries(candidates []orrery.Candidate, round *round, limit int) {
 	for _, r := range d.retries {
-		if !d.placeable(r) || len(d.catalog.Uses(&r.read.Definition.Job)) > 0 {
+		if !d.placeable(r) || r.isItem() || len(d.catalog.Uses(&r.read.Definition.Job)) > 0 {
 			continue
 		}
 		round.serve(earlier(turnOf(r.read.Execution), d.ready.firstWaiting)) // the sweep serves those behind a waiting execution
@@ -156,40 +167,50 @@ func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
 func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []string {
 	job := &r.read.Definition.Job
 	p := d.catalog.Placement(job, d.config)
-	slots := r.read.Execution.GetSlots()
-	before := slots[r.slot].GetMember()
-	var avoid []string
-	for i, s := range slots {
+	before, avoid := r.record.GetMember(), d.membersOfOthers(r)
+	home := homeOf(r.read.Execution)
+	matching := slices.DeleteFunc(slices.Clone(candidates), func(c orrery.Candidate) bool {
+		return !p.Matches(c.Tags) && !d.env.Knob(KnobIgnoreTags) || home.excludes(c) || !c.Remote.Takes(p)
+	})
+	for i := range matching {
+		matching[i].Remote = orrery.Remote{} // checked with the tags, which one lacks
+	}
+	one := orrery.Placement{Executor: p.Executor, Params: p.Params, Items: p.Items, Confinement: p.Confinement} // a tag's count is for all slots together
+	switch {
+	case d.staysOnMember(r):
+		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member != before })
+		one.Targets = orrery.TargetsAll
+	case job.Retry.Node == orrery.RetryDifferent && !r.isItem() && d.expectsOther(p, before):
+		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member == before })
+	case job.Retry.Node == orrery.RetryDifferent && !r.isItem():
+		third := func(c orrery.Candidate) bool { return c.Member != before && !slices.Contains(avoid, c.Member) }
+		if slices.ContainsFunc(matching, third) { // otherwise its own member is better than that of another slot
+			avoid = append(avoid, before)
+		}
+	case len(r.read.Execution.GetSlots()) == 1, p.Items:
+		matching = home.choose(matching, one)
+	}
+	return one.Choose(matching, uint64(r.execution)<<16|uint64(r.slot), avoid...)
+}
+
+// membersOfOthers returns the members of the other slots of a retry's execution. Slots that take turns need not know:
+// items share members, and a member's slot stays on it.
+func (d *Dispatcher) membersOfOthers(r *retry) (members []string) {
+	if r.read.Execution.GetProgress() != nil {
+		return nil
+	}
+	for i, s := range r.read.Slots() {
 		if i != r.slot {
-			avoid = append(avoid, s.GetMember())
+			members = append(members, s.GetMember())
 		}
 	}
 	first, end := d.retriesOf(r.execution)
 	for _, other := range d.retries[first:end] { // the record does not show these yet
 		if other != r && other.placed {
-			avoid = append(avoid, other.member)
+			members = append(members, other.member)
 		}
 	}
-	home := homeOf(r.read.Execution)
-	matching := slices.DeleteFunc(slices.Clone(candidates), func(c orrery.Candidate) bool {
-		return !p.Matches(c.Tags) && !d.env.Knob(KnobIgnoreTags) || home.excludes(c)
-	})
-	one := orrery.Placement{Executor: p.Executor, Params: p.Params, Confinement: p.Confinement} // a tag's count is for all slots together
-	switch {
-	case d.staysOnMember(r):
-		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member != before })
-		one.Targets = orrery.TargetsAll
-	case job.Retry.Node == orrery.RetryDifferent && d.expectsOther(p, before):
-		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member == before })
-	case job.Retry.Node == orrery.RetryDifferent:
-		third := func(c orrery.Candidate) bool { return c.Member != before && !slices.Contains(avoid, c.Member) }
-		if slices.ContainsFunc(matching, third) { // otherwise its own member is better than that of another slot
-			avoid = append(avoid, before)
-		}
-	case len(slots) == 1:
-		matching = home.choose(matching, one)
-	}
-	return one.Choose(matching, uint64(r.execution)<<16|uint64(r.slot), avoid...)
+	return members
 }
 
 // expectsOther reports whether this leader is new, and a member with the right tags, other than the given one, is alive
@@ -199,7 +220,7 @@ func (d *Dispatcher) expectsOther(p orrery.Placement, than string) bool {
 		return false
 	}
 	for _, m := range d.members {
-		if m.name != than && m.known && !m.confirmed && m.roster.Status == MemberAlive && p.Matches(m.roster.Tags) {
+		if m.name != than && m.known && !m.confirmed && m.roster.Status == MemberAlive && m.meantFor(p) {
 			return true
 		}
 	}
@@ -213,11 +234,14 @@ func (d *Dispatcher) staysOnMember(r *retry) bool {
 		return true
 	}
 	same := r.read.Definition.Job.Retry.Node == orrery.RetrySame && r.n > 0
-	return same && !d.waitedTooLong(r) && d.mayReturn(r.read.Execution.GetSlots()[r.slot].GetMember())
+	return same && !d.waitedTooLong(r) && d.mayReturn(r.record.GetMember())
 }
 
 // pinned reports whether a slot can only run on its own member, because it is that member's share of the work.
 func (d *Dispatcher) pinned(r *retry) bool {
+	if p := r.read.Execution.GetProgress(); p != nil {
+		return !p.GetItems()
+	}
 	return r.read.Definition.Job.Placement(d.config).Targets == orrery.TargetsAll ||
 		orrery.CauseKind(r.read.Execution.GetCause()) == orrery.CauseBoot || len(r.read.Execution.GetMembers()) > 0
 }
@@ -238,7 +262,7 @@ func (d *Dispatcher) awaitMembers(retries []*retry, candidates []orrery.Candidat
 		if r.read == nil {
 			continue
 		}
-		c, ok := present[r.read.Execution.GetSlots()[r.slot].GetMember()]
+		c, ok := present[r.record.GetMember()]
 		if ok && d.placement(&r.read.Definition.Job).Suits(c) {
 			r.since = 0
 		} else {
@@ -272,7 +296,7 @@ func (d *Dispatcher) reportStranded(left []*retry) {
 // stranded reports whether the retries of an execution must be reported to the state.
 func (d *Dispatcher) stranded(left []*retry) bool {
 	for _, r := range left {
-		if r.read == nil || r.placed || !d.pinned(r) || !d.waitedTooLong(r) {
+		if r.read == nil || r.placed || r.read.Execution.GetProgress() != nil || !d.pinned(r) || !d.waitedTooLong(r) {
 			return false
 		}
 	}
@@ -293,7 +317,7 @@ func (d *Dispatcher) stranded(left []*retry) bool {
 func (d *Dispatcher) awaitPause(retries []*retry) bool {
 	pauses := d.memberPauses(time.Time{})
 	return slices.ContainsFunc(retries, func(r *retry) bool {
-		m := d.members[r.read.Execution.GetSlots()[r.slot].GetMember()]
+		m := d.members[r.record.GetMember()]
 		return m != nil && d.paused(m, pauses)
 	})
 }

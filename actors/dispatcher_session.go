@@ -38,11 +38,15 @@ type member struct {
 
 	checking, next renewal // heartbeats that wait for the current quorum check, and for the next one
 
+	denseCalls    bool // see denseCallCost
+	preparesCalls bool // its release accepts ExpectCalls
+
 	capacity     int // 0: no limit
 	executors    []string
 	runAs        string
 	resources    map[string]int64
 	knowsParams  bool
+	knowsItems   bool
 	server       bool   // by its heartbeats
 	applyVersion uint32 // version of Apply, for servers
 	clock        memberClock
@@ -56,6 +60,8 @@ type member struct {
 
 	inventory    []*orrerypb.HeldAttempt
 	unreconciled bool // its inventory waits until the state has been read
+	strays       map[orrery.Fence]*stray
+	claims       int // since the last tick; see mayClaim
 
 	attempts map[orrery.Fence]*attempt
 	unsent   []orrery.Fence // ascending; may include attempts that are gone
@@ -91,6 +97,7 @@ type checks struct {
 	begun   uint64 // number of the latest one
 	waiting bool   // its answer is pending
 	since   time.Duration
+	planned bool // a renewalTurn is set
 }
 
 const (
@@ -108,9 +115,9 @@ func (d *Dispatcher) member(name string) *member {
 	if m == nil {
 		m = &member{
 			name: name, deadline: max(d.oldLeasesEnd, d.env.Boot()+d.lostAfter()),
-			attempts: make(map[orrery.Fence]*attempt),
+			attempts: make(map[orrery.Fence]*attempt), strays: make(map[orrery.Fence]*stray),
 		}
-		d.members[name] = m
+		d.members[name], d.sorted = m, nil
 	}
 	return m
 }
@@ -135,6 +142,9 @@ func (d *Dispatcher) rosterRead(m RosterRead) {
 // are alive; gossip provides tags, and reports members that left.
 func (d *Dispatcher) memberChanged(about Member) {
 	m := d.member(about.Name)
+	if about.Remote.Admission != m.admission() {
+		d.changeHolder(m)
+	}
 	m.known, m.roster = true, about
 	d.capacityFreed = true
 }
@@ -142,7 +152,7 @@ func (d *Dispatcher) memberChanged(about Member) {
 // announce announces this leader to members without a session.
 func (d *Dispatcher) announce() {
 	for _, m := range d.membersByName() {
-		if m.known && m.session == 0 && m.roster.Status != MemberLeft {
+		if reachable := m.roster.Status == MemberAlive || !m.remote() && m.roster.Status != MemberLeft; m.known && m.session == 0 && reachable {
 			d.announceTo(m.name)
 		}
 	}
@@ -169,8 +179,8 @@ func (d *Dispatcher) staleHeartbeat(h *orrerypb.Heartbeat) bool {
 	switch {
 	case h.GetMember() == "":
 		return true
-	case d.term == 0:
-		if h.GetTerm() > d.earlyTerm {
+	case d.term == 0, fromRemote(h) && !d.haveRoster:
+		if h.GetTerm() > d.earlyTerm && !fromRemote(h) {
 			d.heardEarly, d.earlyTerm = make(map[string]bool), h.GetTerm()
 		}
 		if h.GetTerm() == d.earlyTerm && d.heardEarly != nil {
@@ -186,6 +196,8 @@ func (d *Dispatcher) staleHeartbeat(h *orrerypb.Heartbeat) bool {
 	}
 	m := d.members[h.GetMember()]
 	switch {
+	case !m.holds(h.GetAdmission()):
+		return true
 	case m == nil:
 		return h.GetSession() != 0
 	case h.GetIncarnation() != m.incarnation:
@@ -217,6 +229,7 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	}
 	m.deadline = max(m.deadline, now+d.lostAfter())
 	m.capacity, m.executors = int(h.GetSlots())*processCost, h.GetExecutors()
+	m.denseCalls, m.preparesCalls = h.GetDenseCalls(), h.GetPreparesCalls()
 	m.offers.supported, m.lags = h.GetAcceptsOffers(), h.GetLags()
 	m.server, m.applyVersion, m.bootID = h.GetServer(), h.GetApplyVersion(), h.GetBoot()
 	d.handleReport(m, h)
@@ -229,7 +242,11 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	if d.env.Knob(KnobGrantWithoutQuorum) {
 		d.grant(m, m.next)
 	}
-	d.check()
+	if m.remote() && h.GetSession() != 0 {
+		d.checkSoon()
+	} else {
+		d.check()
+	}
 }
 
 // open gives a member without a session a new one. A member that lost its lease or missed the
@@ -298,7 +315,7 @@ func (d *Dispatcher) allConfirmed() bool {
 func (d *Dispatcher) othersConfirmed() bool {
 	for _, m := range d.members {
 		heard := m.session != 0 || d.earlyTerm == d.term && d.heardEarly[m.name]
-		if m.known && !m.confirmed && m.roster.Status <= MemberSuspect && (m.name != d.prevLeader || heard) && m.name != d.env.Self() {
+		if m.known && !m.remote() && !m.confirmed && m.roster.Status <= MemberSuspect && (m.name != d.prevLeader || heard) && m.name != d.env.Self() {
 			return false
 		}
 	}
@@ -410,6 +427,7 @@ func (d *Dispatcher) expireSessions() {
 		if m.session == 0 && len(m.attempts) == 0 {
 			if !m.known || m.roster.Status == MemberLeft {
 				delete(d.members, m.name)
+				d.sorted = nil
 			}
 			continue
 		}
@@ -425,9 +443,7 @@ func (d *Dispatcher) closeSession(m *member, heard bool) {
 	if left {
 		reason = orrery.ReasonShutdown
 	}
-	if m.session != 0 {
-		d.env.Emit(SessionClosed{m.name, m.incarnation, m.session})
-	}
+	d.endSession(m)
 	for _, a := range m.byFence() {
 		if a.job != nil && !a.orphan && (left || a.job.OnLost != orrery.OnLostWait) && !(heard && a.held) {
 			d.env.Emit(ProbeMemberSilent)
@@ -436,9 +452,15 @@ func (d *Dispatcher) closeSession(m *member, heard bool) {
 			d.env.Emit(ProbeMemberAwaited)
 		}
 	}
+}
+
+func (d *Dispatcher) endSession(m *member) {
+	if m.session != 0 {
+		d.env.Emit(SessionClosed{m.name, m.incarnation, m.session})
+	}
 	m.session, m.confirmed, m.unreconciled = 0, false, false
 	m.checking, m.next = renewal{}, renewal{}
-	d.forgetStrays(m)
+	clear(m.strays)
 }
 
 // byFence returns the attempts of a member, oldest first.

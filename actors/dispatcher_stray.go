@@ -17,43 +17,54 @@ type stray struct {
 	cancel bool // it must be cancelled
 }
 
+// addStray has the execution of a stray read. One that is not looked up is cancelled, which is always safe.
 func (d *Dispatcher) addStray(m *member, ref *orrerypb.AttemptRef) {
+	if m.remote() && len(m.strays) >= maxStrays {
+		return
+	}
 	id, fence := wire.ToAttempt(ref)
 	d.env.Emit(ProbeStray)
-	d.strays[fence] = stray{member: m, ref: ref}
-	d.toRead[id.Execution] = true
+	s := &stray{member: m, ref: ref, cancel: !m.mayClaim()}
+	if m.strays[fence] = s; !s.cancel {
+		d.strays[id.Execution], d.toRead[id.Execution] = append(d.strays[id.Execution], s), true
+	}
 }
 
-func (d *Dispatcher) forgetStrays(m *member) {
-	maps.DeleteFunc(d.strays, func(_ orrery.Fence, s stray) bool { return s.member == m })
+// forgetStray forgets a stray that its member no longer runs.
+func (d *Dispatcher) forgetStray(member string, ref *orrerypb.AttemptRef) {
+	if m := d.members[member]; m != nil {
+		delete(m.strays, orrery.Fence(ref.GetFence()))
+	}
 }
 
 // cancelStrays sends CancelAttempt for a member's strays that must end.
 func (d *Dispatcher) cancelStrays(m *member) {
-	for _, fence := range sortedFences(d.strays) {
-		if s := d.strays[fence]; s.member == m && s.cancel {
-			d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: s.ref, Reason: string(orrery.ReasonSilent)})
+	for _, fence := range sortedFences(m.strays) {
+		if s := m.strays[fence]; s.cancel {
+			d.cancelStray(s)
 		}
 	}
+}
+
+func (d *Dispatcher) cancelStray(s *stray) {
+	s.cancel = true
+	d.send(s.member, &orrerypb.CancelAttempt{Term: d.term, Attempt: s.ref, Reason: string(orrery.ReasonSilent)})
 }
 
 // resolveStrays decides about the strays of an execution that was read. A stray is cancelled if
 // another start could overlap with it, or if its execution was cancelled. Otherwise it may
 // finish, and its result is added to its record.
 func (d *Dispatcher) resolveStrays(id orrery.ExecutionID, je store.JobExecution) {
-	for _, fence := range sortedFences(d.strays) {
-		s := d.strays[fence]
-		if orrery.ExecutionID(s.ref.GetExecution()) != id {
-			continue
+	for _, s := range d.strays[id] {
+		switch fence := orrery.Fence(s.ref.GetFence()); {
+		case s.member.strays[fence] != s: // it has ended, or its session has
+		case strayMayFinish(je, s.ref):
+			delete(s.member.strays, fence)
+		default:
+			d.cancelStray(s)
 		}
-		if strayMayFinish(je, s.ref) {
-			delete(d.strays, fence)
-			continue
-		}
-		s.cancel = true
-		d.strays[fence] = s
-		d.cancelStrays(s.member)
 	}
+	delete(d.strays, id)
 }
 
 func strayMayFinish(je store.JobExecution, ref *orrerypb.AttemptRef) bool {

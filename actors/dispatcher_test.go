@@ -76,12 +76,13 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 	k.give(Happened{Archives: true})
 	parents := []*orrerypb.Parent{{Job: "first", Execution: 6, Outcome: uint32(orrery.OutcomeFailed), Output: []byte("output")}}
 	k.d.sendRun(&attempt{
-		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1", incarnation: 1, restartable: true,
+		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1", incarnation: 1, restartable: true, item: &orrerypb.Item{Index: 1},
 		job: &orrery.Job{
 			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive, Legacy: true,
 			ExecutorConfig: map[string]string{"command": "true"}, Params: orrery.Params{"n": {Default: new("1")}}, Metadata: inShop,
 		},
-		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Date: 11, Cause: uint32(orrery.CauseChain), Parents: parents, HandOver: &orrerypb.HandOver{}},
+		admission: 12,
+		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Date: 11, Cause: uint32(orrery.CauseChain), Parents: parents, HandOver: &orrerypb.HandOver{}, Total: 2},
 		record: &orrerypb.JobRecord{Job: &orrerypb.Job{
 			Executor: "shell", Processors: map[string]*orrerypb.Processor{"log": {}},
 		}},
@@ -105,7 +106,7 @@ func TestValuesThatDoNotFitEndTheAttemptUnsent(t *testing.T) {
 		job: &orrery.Job{Params: orrery.Params{"customer": {}}}, execution: &orrerypb.ExecutionRecord{},
 	}, k.d.member("m1"), nil)
 	queue := k.d.finishes.queue
-	if len(queue) != 1 || queue[0].item.Result.Reason != string(orrery.ReasonParameters) || !strings.Contains(string(queue[0].item.Result.Output), "customer") {
+	if len(queue) != 1 || queue[0].Result.Reason != string(orrery.ReasonParameters) || !strings.Contains(string(queue[0].Result.Output), "customer") {
 		t.Fatalf("results to propose: %v", queue)
 	}
 }

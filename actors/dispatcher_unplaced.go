@@ -11,10 +11,18 @@ import (
 
 // unplaced holds the executions that may start but have no member, with the time of their next
 // check, by Boot. An execution that finds no member for misfire_after is reported to the state,
-// which decides whether it keeps waiting. A new leader counts from when it starts placing.
+// which decides whether it keeps waiting. A new leader resumes the timeout when it starts placing.
 type unplaced struct {
 	checkAt map[orrery.ExecutionID]time.Duration
-	ref     uint64 // of the pending query for those that predate this leadership
+	expired map[orrery.ExecutionID]bool // whose current wait began with a timeout; executions are read for other reasons too
+	calls   map[orrery.ExecutionID]bool // those of them that are known to be calls
+	ref     uint64                      // of the pending query for those that predate this leadership
+}
+
+func (u *unplaced) forget(id orrery.ExecutionID) {
+	delete(u.checkAt, id)
+	delete(u.expired, id)
+	delete(u.calls, id)
 }
 
 // misfireAfter returns how long an execution waits for a member before it is reported.
@@ -35,16 +43,28 @@ func (d *Dispatcher) readUnplaced(after store.Turn) {
 func (d *Dispatcher) unplacedPage(m ReadyRead) {
 	d.unplaced.ref = 0
 	for _, je := range m.Executions {
-		d.awaitMember(orrery.ExecutionID(je.Execution.GetId()))
+		id := orrery.ExecutionID(je.Execution.GetId())
+		d.awaitMember(id)
+		d.unplaced.checkAt[id] -= d.waitedBefore(je.Execution)
 	}
 	if len(m.Executions) == pageSize {
 		d.readUnplaced(turnOf(m.Executions[pageSize-1].Execution))
 	}
 }
 
+// waitedBefore returns how much of an execution's timeout has passed under earlier leaders. The time without a leader
+// does not count, and members always get a few heartbeats to open their sessions.
+func (d *Dispatcher) waitedBefore(x *orrerypb.ExecutionRecord) time.Duration {
+	if x.GetReadyNs() == 0 || d.lastAt.IsZero() {
+		return 0
+	}
+	return max(0, min(d.lastAt.Sub(wire.Time(x.GetReadyNs())), d.misfireAfter()-freshBeats*d.config.HeartbeatEvery))
+}
+
 // awaitMember starts the timeout of a waiting execution.
 func (d *Dispatcher) awaitMember(id orrery.ExecutionID) {
 	d.unplaced.checkAt[id] = d.env.Boot() + d.misfireAfter()
+	delete(d.unplaced.expired, id)
 }
 
 // checkUnplaced reads the executions whose timeout has passed. Reports are repeated until
@@ -57,7 +77,7 @@ func (d *Dispatcher) checkUnplaced() {
 	for id, at := range d.unplaced.checkAt {
 		if at <= now {
 			if d.awaitMember(id); d.markOverdue(id) {
-				d.toRead[id] = true
+				d.toRead[id], d.unplaced.expired[id] = true, true
 			}
 		}
 	}
@@ -67,18 +87,18 @@ func (d *Dispatcher) checkUnplaced() {
 // for a missed due time.
 func (d *Dispatcher) unplacedRead(id orrery.ExecutionID, je store.JobExecution) {
 	x := je.Execution
-	if _, waits := d.unplaced.checkAt[id]; !waits || d.ready.placed[id] || !d.takeOverdue(id) {
+	if _, waits := d.unplaced.checkAt[id]; !waits || !d.unplaced.expired[id] || d.ready.placed[id] || !d.takeOverdue(id) {
 		return
 	}
 	if !x.GetReady() {
-		delete(d.unplaced.checkAt, id)
+		d.unplaced.forget(id)
 		return
 	}
 	if x.GetReason() == string(orrery.ReasonUnplaced) {
 		left, ends := d.mayWait(je)
 		switch {
 		case !ends:
-			delete(d.unplaced.checkAt, id)
+			d.unplaced.forget(id)
 			return
 		case left >= 0:
 			d.unplaced.checkAt[id] = d.env.Boot() + left + time.Millisecond

@@ -64,17 +64,21 @@ func (d *Dispatcher) handOutWatches() {
 	}
 	d.watches.handedOutTo = among
 	for _, c := range candidates {
-		d.members[c.Member].watches = &orrerypb.Watches{}
+		d.members[c.Member].watches = &orrerypb.Watches{Admission: d.members[c.Member].admission()}
 	}
 	var unwatched []string
 	for _, w := range d.watches.all {
 		p := d.placement(&w.Job)
 		p.Targets, p.Params = orrery.TargetsAll, true // older members have no Watcher
 		names := p.Choose(candidates, 0)
+		ofBroker := w.Watch.GetTrigger().GetKind() != orrery.TriggerFile
+		if ofBroker && !d.env.Knob(KnobBrokerToWorker) { // a listener has the broker's secrets, and can invent messages
+			names = slices.DeleteFunc(names, func(name string) bool { return d.members[name].remote() })
+		}
 		if len(names) == 0 && !w.Job.Disabled {
 			unwatched = append(unwatched, w.Job.Name)
 		}
-		if w.Watch.GetTrigger().GetKind() != orrery.TriggerFile && len(names) > listeners {
+		if ofBroker && len(names) > listeners {
 			first := int(w.Watch.GetUid() % uint64(len(names)))
 			names = append(names, names...)[first : first+listeners]
 		}
@@ -99,13 +103,15 @@ func confined(w store.Watched, c *orrery.Confinement) store.Watched {
 
 // handleReport handles what a heartbeat says about a member's resources, users and watches.
 func (d *Dispatcher) handleReport(m *member, h *orrerypb.Heartbeat) {
-	if m.knowsParams = h.GetKnowsParams(); !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, h.GetWatchProblems()) || m.runAs != h.GetRunAs() {
-		m.resources, m.problems, m.runAs = h.GetResources(), h.GetWatchProblems(), h.GetRunAs()
+	m.knowsItems = h.GetKnowsItems()
+	problems := m.ownProblems(h.GetWatchProblems())
+	if m.knowsParams = h.GetKnowsParams(); !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, problems) || m.runAs != h.GetRunAs() {
+		m.resources, m.problems, m.runAs = h.GetResources(), problems, h.GetRunAs()
 		d.env.Emit(MemberReported{m.name, m.resources, m.problems, m.runAs, !m.knowsParams})
 	}
 	list := m.watches
 	if w := d.watches; len(w.all) == 0 && !w.stale && w.ref == 0 {
-		list = &orrerypb.Watches{}
+		list = &orrerypb.Watches{Admission: m.admission()}
 	}
 	if list != nil && list.Hash != h.GetWatching() {
 		d.send(m, list)

@@ -43,6 +43,12 @@ type Drained struct{}
 // ScopesChanged is emitted when a lease shows that the first scope was defined, or the last one removed.
 type ScopesChanged struct{ Scoped bool }
 
+// CallsExpected is emitted shortly before a burst, so that the host can connect for its calls. They may never come.
+type CallsExpected struct {
+	In    time.Duration // until they are due
+	Calls []*orrerypb.ExpectedCalls
+}
+
 // Offer changes the executors that a member offers. From the host. Attempts already assigned
 // are carried out anyway.
 type Offer struct{ Executors []string }
@@ -65,8 +71,11 @@ type ExecutorBoot struct {
 
 	Resources map[string]int64 // that the member has, besides slots
 	NoParams  bool             // it behaves like a release without parameters and watches
-	NoOffers  bool             // it behaves like a release that answers no offers
+	NoOffers  bool             // it behaves like a release that answers no offers, and knows no items
 	Watcher   bool             // the member has a Watcher
+
+	DenseCalls    bool // a slot holds 128 calls instead of 32
+	PreparesCalls bool // the host handles CallsExpected
 
 	RunAs  string            // the users that it runs jobs as, comma-separated; "": the agent's
 	Tags   map[string]string // until the Roster reports others
@@ -137,6 +146,7 @@ type Executor struct {
 	stopBeat func()
 
 	attempts map[orrery.Fence]*held
+	busy     int                     // the cost of those that have not ended
 	over     map[orrery.Fence]ending // not below floor
 	resends  resends                 // of results
 	floor    orrery.Fence            // lower fences that are not held are over
@@ -149,6 +159,7 @@ type held struct {
 	ending   bool                 // End was called
 	ended    bool                 // its result is sent until acknowledged
 	reported bool                 // the result was sent at least once
+	fresh    bool                 // it was first sent since the last heartbeat
 	result   orrery.Result
 }
 
@@ -218,6 +229,8 @@ func (x *Executor) Receive(msg any) {
 		if m.GetSession() == x.session && x.hasLease() {
 			x.send(&orrerypb.OfferAccepted{Term: x.term, Session: x.session, Member: x.env.Self(), SentNs: m.GetSentNs()})
 		}
+	case *orrerypb.ExpectCalls:
+		x.expectCalls(m)
 	case *orrerypb.RunAttempt:
 		x.runAttempt(m)
 	case *orrerypb.CancelAttempt:
@@ -270,6 +283,8 @@ func (x *Executor) stale(msg any) bool {
 		return m.GetTerm() != x.term
 	case *orrerypb.OfferAttempts:
 		return m.GetTerm() != x.term
+	case *orrerypb.ExpectCalls:
+		return m.GetTerm() != x.term || m.GetSession() != x.session
 	}
 	return false
 }
@@ -291,7 +306,11 @@ func (x *Executor) follow(term uint64, leader string) {
 	x.beat()
 }
 
-// beat sends a heartbeat, and all results that were not acknowledged.
+// manyHeld is how many attempts make a member busy. Its latest results are then probably on their way into the log, and
+// copies would only slow that down.
+const manyHeld = 128
+
+// beat sends a heartbeat, and repeats the results that were not acknowledged.
 func (x *Executor) beat() {
 	x.beatIn(x.every)
 	if x.env.Knob(KnobLeaseByWallClock) {
@@ -301,10 +320,13 @@ func (x *Executor) beat() {
 		return
 	}
 	x.heartbeat()
+	patient := x.session != 0 && len(x.attempts) > manyHeld
 	for _, fence := range x.fences() {
-		if h := x.attempts[fence]; h.ended {
+		h := x.attempts[fence]
+		if h.ended && !(patient && h.fresh) {
 			x.reportDone(h)
 		}
+		h.fresh = false
 	}
 }
 
@@ -341,7 +363,10 @@ func (x *Executor) heartbeat() {
 		WatchProblems: x.problems,
 		RunAs:         x.boot.RunAs,
 		AcceptsOffers: !x.boot.NoOffers,
+		KnowsItems:    !x.boot.NoOffers,
 		Lags:          x.lag.lags,
+		PreparesCalls: x.boot.PreparesCalls,
+		DenseCalls:    x.boot.DenseCalls,
 	}
 	if x.draining {
 		h.Executors = noExecutor

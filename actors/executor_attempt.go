@@ -76,22 +76,36 @@ func (x *Executor) answerOver(ref *orrerypb.AttemptRef) {
 
 // canAccept reports whether the member can accept another attempt for an executor.
 func (x *Executor) canAccept(executor string) bool {
-	if x.boot.Executors != nil && !slices.Contains(x.boot.Executors, executor) {
-		return false
+	return x.offers(executor) && (x.boot.Slots == 0 || x.busy < overload*processCost*x.boot.Slots)
+}
+
+func (x *Executor) offers(executor string) bool {
+	return x.boot.Executors == nil || slices.Contains(x.boot.Executors, executor)
+}
+
+func (x *Executor) costOf(h *held) int {
+	return charged(costOf(h.run.GetExecutor()), x.boot.DenseCalls)
+}
+
+// admits reports whether a scope lets its jobs run on this member.
+func (x *Executor) admits(c *orrerypb.Confinement) bool {
+	return x.boot.NoParams || wire.ToConfinement(c).Admits(orrery.Candidate{Tags: x.boot.Tags, RunAs: x.boot.RunAs})
+}
+
+// expectCalls passes on the calls of a burst that this member would accept.
+func (x *Executor) expectCalls(m *orrerypb.ExpectCalls) {
+	calls := slices.DeleteFunc(slices.Clone(m.GetCalls()), func(c *orrerypb.ExpectedCalls) bool {
+		return !x.offers(c.GetExecutor()) || !x.admits(c.GetConfinement())
+	})
+	if len(calls) > 0 {
+		x.env.Emit(CallsExpected{In: time.Duration(m.GetInNs()), Calls: calls})
 	}
-	busy := 0
-	for _, h := range x.attempts {
-		if !h.ended {
-			busy += costOf(h.run.GetExecutor())
-		}
-	}
-	return x.boot.Slots == 0 || busy < overload*processCost*x.boot.Slots
 }
 
 // inScope reports whether the scope of an attempt admits this member. The scope admitted it when the attempt
 // was placed, but the scope or the member's tags may have changed since.
 func (x *Executor) inScope(m *orrerypb.RunAttempt) bool {
-	if x.boot.NoParams || wire.ToConfinement(m.GetConfinement()).Admits(orrery.Candidate{Tags: x.boot.Tags, RunAs: x.boot.RunAs}) {
+	if x.admits(m.GetConfinement()) {
 		return true
 	}
 	x.env.Emit(ProbeOutsideScope)
@@ -103,6 +117,7 @@ func (x *Executor) start(m *orrerypb.RunAttempt) {
 	id, fence := wire.ToAttempt(m.GetAttempt())
 	h := &held{run: m, leased: m.GetExclusive() && m.GetRestartable()}
 	x.attempts[fence] = h
+	x.busy += x.costOf(h)
 	x.sup.Start(StartProcess{
 		Run:     m,
 		Leased:  h.leased,
@@ -178,7 +193,8 @@ func (x *Executor) processEnded(m ProcessEnded) {
 		return
 	}
 	id, _ := wire.ToAttempt(h.run.GetAttempt())
-	h.ended, h.result = true, m.Result
+	h.ended, h.fresh, h.result = true, true, m.Result
+	x.busy -= x.costOf(h)
 	x.env.Emit(AttemptEnded{id, m.Fence, h.run.GetJob(), m.Result})
 	x.reportDone(h)
 	if x.leader != x.env.Self() {
@@ -230,6 +246,8 @@ func (x *Executor) recover() {
 		h := &held{run: p.Run}
 		if p.Ended != nil {
 			h.ended, h.result = true, *p.Ended
+		} else {
+			x.busy += x.costOf(h)
 		}
 		x.attempts[orrery.Fence(p.Run.GetAttempt().GetFence())] = h
 	}

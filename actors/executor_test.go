@@ -604,3 +604,20 @@ func TestUndoingADrainOffersAllExecutors(t *testing.T) {
 		t.Errorf("the second time it has not drained: %v", b.emitted)
 	}
 }
+
+func TestABusyMemberWaitsAHeartbeatBeforeItRepeatsResults(t *testing.T) {
+	b := newExecutorHarness(t)
+	b.start(ExecutorBoot{})
+	b.lead(benchTerm)
+	for fence := range uint64(manyHeld + 1) {
+		b.run(fence + 1)
+		b.ends(fence+1, orrery.Result{Succeeded: true})
+	}
+	b.taken()
+	for _, want := range []int{maxEarly * earlyTries, manyHeld + 1} {
+		b.pass(time.Second)
+		if got := len(ofType[*orrerypb.AttemptDone](b.taken())); got != want {
+			t.Errorf("%d results were repeated, want %d", got, want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package actors
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -42,7 +43,7 @@ const (
 const ClientName = "client"
 
 // Ask is a client's request, from the API to the Gateway of the same member. Each gets exactly
-// one Answered. The request must not be modified afterwards.
+// one Answered, unless it is withdrawn. The request must not be modified afterwards.
 type Ask struct {
 	ReplyTo string // actor
 	Ref     uint64
@@ -86,8 +87,9 @@ type Gateway struct {
 	term  uint64 // of the current leadership; 0: none
 	clock leaderClock
 
-	servers  []string // members to read from, by name; agents only
-	nextRead int      // round-robin index
+	servers  []string        // members to read from, by name; agents only
+	names    map[string]bool // of the members of the gossip, which no remote worker may take
+	nextRead int             // round-robin index
 
 	last uint64                    // last number issued, for requests, queries and turns
 	open map[uint64]*clientRequest // by key
@@ -102,7 +104,7 @@ type Gateway struct {
 func NewGateway(env Env, server bool, log store.Log) *Gateway {
 	return &Gateway{
 		env: env, server: server, log: log,
-		open: make(map[uint64]*clientRequest), refs: make(map[uint64]*clientRequest), seen: newDedupSet(maxSeen),
+		open: make(map[uint64]*clientRequest), refs: make(map[uint64]*clientRequest), seen: newDedupSet(maxSeen), names: make(map[string]bool),
 	}
 }
 
@@ -112,6 +114,8 @@ func (g *Gateway) Receive(msg any) {
 	case Start:
 	case Ask:
 		g.admit(origin{to: Address{Actor: m.ReplyTo}, id: m.Ref}, m.Request, 0)
+	case Withdraw:
+		g.withdraw(origin{to: Address{Actor: m.ReplyTo}, id: m.Ref})
 	case *orrerypb.ClientRequest:
 		g.arrived(m)
 	case *orrerypb.ClientReply:
@@ -160,6 +164,10 @@ func (g *Gateway) arrived(m *orrerypb.ClientRequest) {
 	if !foreign || actor != GatewayName && actor != ClientName {
 		return
 	}
+	if id := m.GetWithdraws(); id != 0 {
+		g.withdraw(origin{from.to, id, from.incarnation})
+		return
+	}
 	if !g.seen.add(from) {
 		g.env.Emit(ProbeSendingDoubled)
 		return
@@ -189,7 +197,7 @@ func (g *Gateway) check(r *clientRequest) *orrerypb.Answer {
 	case r.kind == requestInvalid:
 		// The API matches this text, also from members of other releases.
 		return refusal(orrery.Invalid, "a request of a kind that this member does not know")
-	case len(g.open) >= maxOpen:
+	case len(g.open) >= maxOpen, len(g.open) >= maxOpen/4 && r.body.GetAuthor().GetWay() == store.WayWorker: // they leave room for others
 		return refusal(orrery.Unavailable, "%d requests are open at this member; try again", len(g.open))
 	}
 	if size := proto.Size(r.body); size > MaxRequest {
@@ -204,10 +212,12 @@ func (g *Gateway) check(r *clientRequest) *orrerypb.Answer {
 	return nil
 }
 
-// withRequestID gives a write a unique id, so that it can safely be sent again.
+// withRequestID gives a write a unique id, so that it can safely be sent again. Member, incarnation and key make it
+// unique in this cluster. The time sets it apart from the ids in a backup of another cluster, whose member of the same
+// name may have had the same incarnation.
 func (g *Gateway) withRequestID(body *orrerypb.Request, key uint64) *orrerypb.Request {
 	return &orrerypb.Request{
-		RequestId: fmt.Sprintf("%s/%d/%d", g.env.Self(), g.env.Incarnation(), key),
+		RequestId: fmt.Sprintf("%s/%d/%d/%s", g.env.Self(), g.env.Incarnation(), key, strconv.FormatInt(g.env.Now().UnixNano(), 36)),
 		IssuedNs:  body.GetIssuedNs(),
 		Author:    body.GetAuthor(),
 		Body:      body.GetBody(),
@@ -247,8 +257,10 @@ func (g *Gateway) forward(r *clientRequest, member string) {
 		g.env.Emit(ProbeForwardedAgain)
 	}
 	r.forwards++
+	ref := g.newRef(r)
+	r.sentTo = append(r.sentTo, origin{to: Address{Member: member, Actor: GatewayName}, id: ref})
 	g.env.Send(Address{Member: member, Actor: GatewayName}, &orrerypb.ClientRequest{
-		Id: g.newRef(r), Member: g.env.Self(), Incarnation: g.env.Incarnation(), Request: r.body,
+		Id: ref, Member: g.env.Self(), Incarnation: g.env.Incarnation(), Request: r.body,
 		AgeNs: int64(g.env.Boot() - r.since),
 	})
 }
@@ -334,7 +346,9 @@ func (g *Gateway) giveUp(r *clientRequest) {
 		code = orrery.Unknown
 	}
 	why := "no leader answered in time"
-	if r.refusal != nil {
+	if g.isReading(r) {
+		why = fmt.Sprintf("%s could not finish the read within %s; try again, or ask for less", g.env.Self(), requestDeadline)
+	} else if r.refusal != nil {
 		why = r.refusal.GetText()
 	}
 	if code == orrery.Unknown {
@@ -355,6 +369,9 @@ func (g *Gateway) finish(r *clientRequest, response *orrerypb.Response) {
 
 // drop forgets a request.
 func (g *Gateway) drop(r *clientRequest) {
+	if g.isReading(r) {
+		g.env.Send(Address{Actor: StoreName}, AbandonRead{ReplyTo: GatewayName, Ref: r.reading})
+	}
 	for _, ref := range r.refs {
 		delete(g.refs, ref)
 	}
@@ -392,6 +409,8 @@ type clientRequest struct {
 	since  time.Duration // by Boot, when it reached its first gateway
 
 	refs         []uint64         // its pending queries
+	reading      uint64           // the latest of them that was a Read
+	sentTo       []origin         // where it was forwarded, and with which ids
 	turn         uint64           // of its timer
 	tries        int              // proposals that failed because of other changes
 	proposed     bool             // a proposal is pending
@@ -438,6 +457,8 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.ListJobs.GetConsistent())
 	case *orrerypb.Request_FindJobs:
 		return readKind(b.FindJobs.GetConsistent())
+	case *orrerypb.Request_Schedules:
+		return readKind(b.Schedules.GetConsistent())
 	case *orrerypb.Request_ListRuns:
 		return readKind(b.ListRuns.GetConsistent())
 	case *orrerypb.Request_Chain:
@@ -474,6 +495,8 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.ListArchiveRows.GetConsistent())
 	case *orrerypb.Request_ListTokens:
 		return readKind(b.ListTokens.GetConsistent())
+	case *orrerypb.Request_ListWorkers:
+		return readKind(b.ListWorkers.GetConsistent())
 	case *orrerypb.Request_Trial:
 		return readKind(b.Trial.GetConsistent())
 	case *orrerypb.Request_Identify:

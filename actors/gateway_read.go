@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -32,10 +33,38 @@ func (q *quorumChecks) forget(r *clientRequest) {
 	q.waiting = slices.DeleteFunc(q.waiting, func(c *checkedRead) bool { return c.request == r })
 }
 
-// readState queries the local state.
-func (g *Gateway) readState(r *clientRequest) {
-	g.env.Send(Address{Actor: StoreName}, Read{ReplyTo: GatewayName, Ref: g.newRef(r), Request: r.body})
+// Withdraw says that the caller of an Ask has gone. A read ends without an answer, unless that is on its way. A write
+// is not affected.
+type Withdraw struct {
+	ReplyTo string
+	Ref     uint64
 }
+
+// withdraw ends a read here, and at the members that it was forwarded to. If that message is lost, or they run an older
+// release, it ends there at its deadline.
+func (g *Gateway) withdraw(from origin) {
+	for _, r := range g.open { // in any order, as at most one matches
+		if r.origin != from || r.kind == requestWrite {
+			continue
+		}
+		for _, sent := range r.sentTo {
+			if g.refs[sent.id] != nil {
+				g.env.Send(sent.to, &orrerypb.ClientRequest{Id: g.nextID(), Member: g.env.Self(), Incarnation: g.env.Incarnation(), Withdraws: sent.id})
+			}
+		}
+		g.drop(r)
+	}
+}
+
+// readState queries the local state, unless the Store is still at work on this request.
+func (g *Gateway) readState(r *clientRequest) {
+	if !g.isReading(r) {
+		r.reading = g.newRef(r)
+		g.env.Send(Address{Actor: StoreName}, Read{ReplyTo: GatewayName, Ref: r.reading, Request: r.body})
+	}
+}
+
+func (g *Gateway) isReading(r *clientRequest) bool { return g.refs[r.reading] != nil }
 
 func (g *Gateway) readDone(m ReadDone) {
 	r := g.takeRef(m.Ref)
@@ -137,8 +166,11 @@ func (g *Gateway) routeAll() {
 	}
 }
 
-// memberChanged updates the servers that an agent reads from.
+// memberChanged updates the names in use, and the servers that an agent reads from.
 func (g *Gateway) memberChanged(m Member) {
+	if g.names[m.Name] = true; m.Status == MemberLeft || !m.Remote.IsZero() {
+		delete(g.names, m.Name)
+	}
 	if !m.Server {
 		return
 	}

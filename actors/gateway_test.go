@@ -97,6 +97,19 @@ func TestOnlyTheLeaderStamps(t *testing.T) {
 	})
 }
 
+// A backup carries the answers of its cluster into another, whose members may have the same names and incarnations.
+func TestNamesakesInTwoClustersGiveDifferentRequestIDs(t *testing.T) {
+	idAfter := func(d time.Duration) string {
+		env, _ := newTestGateway()
+		env.wall = env.wall.Add(d)
+		env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, cancelRun()))
+		return sentRequest(t, env, "m2").GetRequest().GetRequestId()
+	}
+	if id := idAfter(0); id == idAfter(time.Microsecond) {
+		t.Errorf("both gave the id %s", id)
+	}
+}
+
 // At the deadline, a write that was never sent or proposed is unavailable, and one that was is
 // unknown. A read is always unavailable.
 func TestUnavailableMeansNoEffect(t *testing.T) {

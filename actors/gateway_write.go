@@ -2,7 +2,12 @@ package actors
 
 import (
 	"cmp"
+	"maps"
+	"slices"
+	"strings"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -157,7 +162,7 @@ func (g *Gateway) jobRead(m JobRead) {
 		command.Body, err = edit.rerunEarly(b.RerunEarly)
 		err = cmp.Or(err, g.checkRaised(command, m.Version))
 	case *orrerypb.Request_Book:
-		command.Body, err = edit.book(b.Book, r.body.GetRequestId(), g.env)
+		command.Body, err = edit.book(r.body, g.env)
 	case *orrerypb.Request_Ping:
 		command.Body, err = edit.ping(b.Ping)
 		err = cmp.Or(err, g.checkRaised(command, m.Version))
@@ -324,7 +329,7 @@ func versionWanted(r *orrerypb.Request) bool {
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
 	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_CancelBooking,
-		*orrerypb.Request_SetArchive, *orrerypb.Request_FlushArchive,
+		*orrerypb.Request_SetArchive, *orrerypb.Request_FlushArchive, *orrerypb.Request_WriteWorker,
 		*orrerypb.Request_Detach, *orrerypb.Request_Repair, *orrerypb.Request_Release, *orrerypb.Request_Acknowledge, *orrerypb.Request_Note, *orrerypb.Request_WriteToken:
 		return true
 	}
@@ -383,6 +388,9 @@ func (g *Gateway) versionRead(m VersionRead) {
 		if b.WriteToken.GetCreate() == nil {
 			err = g.checkRaised(command, m.Version)
 		}
+	case *orrerypb.Request_WriteWorker:
+		command.Body = g.writeWorker(b.WriteWorker)
+		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Note:
 		command.Body = &orrerypb.Command_Note{Note: b.Note}
 		err = g.checkRaised(command, m.Version)
@@ -394,6 +402,16 @@ func (g *Gateway) versionRead(m VersionRead) {
 	if !g.waitsForVersion(r, command, m.Version) {
 		g.propose(r, command, g.clock.now())
 	}
+}
+
+// writeWorker adds to an admission what the state cannot know: whether another kind of member has the name.
+func (g *Gateway) writeWorker(w *orrerypb.WriteWorker) *orrerypb.Command_WriteWorker {
+	w = proto.CloneOf(w)
+	if admit := w.GetAdmit(); admit != nil {
+		same := func(name string) bool { return strings.EqualFold(name, admit.Name) }
+		admit.NameTaken = slices.ContainsFunc(slices.Collect(maps.Keys(g.names)), same) || slices.ContainsFunc(g.log.Servers(), same)
+	}
+	return &orrerypb.Command_WriteWorker{WriteWorker: w}
 }
 
 // checkRaised rejects a write that some server may not know yet. The state cannot check this,

@@ -123,7 +123,7 @@ var Knobs = append(orrery.Knobs{
 	{Name: KnobDkron541, Component: "Scheduler", Breaks: "a new leader starts one due time too early and fires again what its predecessor had fired"},
 	{Name: KnobDkron998, Component: "Scheduler", Breaks: "a new leader skips the jobs that came due while there was no leader"},
 	{Name: KnobChronos511, Component: "Scheduler", Breaks: "a scheduler that loses its leadership and regains it fires nothing"},
-}, slices.Concat(watcherKnobs, comparerKnobs)...)
+}, slices.Concat(watcherKnobs, comparerKnobs, linkKnobs)...)
 
 // Probes and a knob of the first release, which recorded attempts on the member's disk. They remain
 // for compatibility; no actor uses them.

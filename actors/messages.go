@@ -106,6 +106,8 @@ type Proposed struct {
 	Fate   Fate
 	Answer *orrerypb.Answer  // with FateApplied
 	Job    *orrerypb.JobView // the job that a client wrote or ran, in its new state; nil: none, or it is gone
+
+	Overloaded bool // of a FireDue: some of its calls have waited for room
 }
 
 // Fate is the outcome of a proposal.
@@ -135,6 +137,13 @@ type DueItem struct {
 	Priority  int    // the highest is placed first
 	Start     bool   // one of its fires may start immediately, so it needs members
 	Key       uint64 // spreads the choice of members evenly
+}
+
+// BurstAhead reports the next instant at which a burst is due: see [store.MinBurst]. From the Scheduler to the
+// Dispatcher, once for each.
+type BurstAhead struct {
+	Term uint64
+	At   time.Time
 }
 
 // BackoffElapsed reports that a slot's next attempt is due. From the Scheduler to the Dispatcher.
@@ -175,6 +184,7 @@ type Member struct {
 	Status      MemberStatus
 	Server      bool
 	Tags        map[string]string // must not be modified
+	Remote      orrery.Remote
 }
 
 // MemberChanged is sent by the membership port to the Roster, and by the Roster to the
@@ -202,6 +212,9 @@ type ReadDue struct {
 	Now     time.Time // jobs with a head up to this time
 	Timers  store.LeaderTime
 	Limit   int
+
+	Overtake bool              // also search behind those jobs for some that do not yield; they come first in the answer
+	Searched store.DuePosition // as in the last answer
 }
 
 type DueRead struct {
@@ -219,6 +232,25 @@ type DueRead struct {
 	Walk *store.Walk // jobs to examine because a calendar or pause has changed; nil: none
 
 	Booked []store.BookedJob // jobs with due bookings; NextDue covers bookings too
+
+	Searched store.DuePosition // with Overtake: how far it has got
+
+	NextBurst time.Time // the first whole second from NextDue on, if it is in the future and has a burst; otherwise zero
+}
+
+// ReadBurst requests a page of the jobs that are next due at one instant, by uid, after a given one. The answer is
+// BurstRead.
+type ReadBurst struct {
+	ReplyTo string
+	Ref     uint64
+	At      time.Time
+	After   orrery.UID
+	Limit   int
+}
+
+type BurstRead struct {
+	Ref  uint64
+	Jobs []store.DueJob
 }
 
 // ReadNextDues requests the next due times of a page of jobs, by uid, after a given one. The
@@ -272,6 +304,7 @@ type ReadExecutions struct {
 	ReplyTo string
 	Ref     uint64
 	IDs     []orrery.ExecutionID
+	Slots   map[orrery.ExecutionID][]int // see [store.State.ExecutionsWith]
 }
 
 type ExecutionsRead struct {
@@ -449,14 +482,15 @@ func Kinds() []any {
 		ReadExecutions{}, ExecutionsRead{}, ReadSecrets{}, SecretsRead{}, ReadStarts{}, StartsRead{}, ReadOutbox{}, OutboxRead{},
 		ReadNotifications{}, NotificationsRead{}, ReadRetention{}, RetentionRead{}, ReadJob{}, JobRead{}, ReadVersion{}, VersionRead{},
 		Read{}, ReadDone{}, CatalogChanged{}, ReadWatches{}, WatchesRead{}, WatchesHeard{}, WatchProblems{},
-		ReadHash{}, HashRead{}, SetDiverged{},
+		ReadHash{}, HashRead{}, SetDiverged{}, BurstAhead{}, ReadBurst{}, BurstRead{},
+		Withdraw{}, AbandonRead{}, readTurn{}, WorkersChanged{}, LinkChanged{},
 
 		// Of the Comparer.
 		comparerWake{}, ChooseState{}, Rebuilt{}, Compared{}, (*orrerypb.AskHash)(nil), (*orrerypb.HashKnown)(nil),
 
 		// Their timers.
 		beat{}, chainWake{}, collected{}, dispatcherTick{}, finishTurn{}, pausesTurn{}, offerTimer{}, resend{}, gatewayAgain{}, gatewayOverdue{}, janitorWake{}, notifierWake{},
-		proposeOverdue{}, rosterAsk{}, schedulerWake{},
+		proposeOverdue{}, rosterAsk{}, schedulerWake{}, burstNear{}, fireOverdue{}, renewalTurn{},
 
 		// From their ports.
 		store.Committed{}, store.LeadershipGained{}, store.LeadershipLost{}, store.LeaderChanged{}, store.ProposalFailed{}, store.Verified{},
@@ -467,11 +501,12 @@ func Kinds() []any {
 		(*orrerypb.AskLeader)(nil), (*orrerypb.RunAttempt)(nil), (*orrerypb.AttemptStarted)(nil), (*orrerypb.AttemptRefused)(nil),
 		(*orrerypb.CancelAttempt)(nil), (*orrerypb.UpdateAttempt)(nil), (*orrerypb.AttemptDone)(nil), (*orrerypb.AttemptDoneAck)(nil),
 		(*orrerypb.ClientRequest)(nil), (*orrerypb.ClientReply)(nil), (*orrerypb.Watches)(nil),
-		(*orrerypb.OfferAttempts)(nil), (*orrerypb.OfferAccepted)(nil),
+		(*orrerypb.OfferAttempts)(nil), (*orrerypb.OfferAccepted)(nil), (*orrerypb.ExpectCalls)(nil),
 
 		// Emitted events.
 		(*orrerypb.Event)(nil), Probe(""), StateHash{}, SnapshotRefused{}, Drained{}, ScopesChanged{}, AttemptBegun{}, AttemptEnded{}, ScheduleUnreadable{}, PauseUnreadable{},
-		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, Unwatched{}, NotificationDropped{},
+		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, Unwatched{}, NotificationDropped{}, CallsExpected{},
+		HandingOver{},
 
 		// Handlers of proposals.
 		assignsProposed{}, holdsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{}, markProposed{},

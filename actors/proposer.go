@@ -160,9 +160,17 @@ func (p *Proposer) refuses(m Propose) Probe {
 	return ""
 }
 
+// gathers reports whether the queue waits for the entries in flight although there is room for another. Clients write
+// jobs and bookings by the thousand, and each entry costs every server a sync: so those that arrive during one commit
+// share the next. Any other command takes them along at once.
+func (p *Proposer) gathers() bool {
+	urgent := func(w queuedCommand) bool { return w.command.GetPutJob() == nil && w.command.GetBook() == nil }
+	return len(p.inFlight) > 0 && len(p.queue) < maxBatch && !slices.ContainsFunc(p.queue, urgent)
+}
+
 // fill proposes queued commands while fewer than maxInFlight entries are in flight.
 func (p *Proposer) fill() {
-	for len(p.queue) > 0 && len(p.inFlight) < maxInFlight {
+	for len(p.queue) > 0 && len(p.inFlight) < maxInFlight && !p.gathers() {
 		p.proposeEntry(p.batch())
 	}
 	if len(p.queue) == 0 {

@@ -339,3 +339,30 @@ func TestProposerTimesOut(t *testing.T) {
 		t.Fatalf("what was proposed is unknown, what was not is refused; sent %v", fates)
 	}
 }
+
+func TestWritesOfJobsShareTheNextEntry(t *testing.T) {
+	env, log := newTestProposer()
+	put := func(n uint64) Propose {
+		return Propose{ReplyTo: "asker", Ref: n, Term: 1, Command: &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{}}}}
+	}
+	wantEntries := func(when string, want ...int) {
+		t.Helper()
+		var sizes []int
+		for _, p := range log.proposed {
+			sizes = append(sizes, len(p.entry.GetCommands()))
+		}
+		if !slices.Equal(sizes, want) {
+			t.Fatalf("%s: entries of %v commands, want %v", when, sizes, want)
+		}
+	}
+	env.give(LeadershipGained{Term: 1}, put(1), put(2), put(3))
+	wantEntries("while the first is in flight", 1)
+	env.give(Applied{Index: 1, Seq: 1, Answers: []*orrerypb.Answer{{}}}, put(4))
+	wantEntries("after it", 1, 2)
+	env.give(propose(1, 5))
+	wantEntries("with another command", 1, 2, 2)
+	for n := range uint64(maxBatch) {
+		env.give(put(6 + n))
+	}
+	wantEntries("with enough for an entry", 1, 2, 2, maxBatch)
+}

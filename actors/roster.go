@@ -35,18 +35,19 @@ type Roster struct {
 	port Membership
 	self Member
 
-	members map[string]Member
-	term    uint64 // latest known
-	leader  string // in term; "": unknown
-	led     string // the last leader that was another member
-	asked   int    // number of AskLeader messages sent
+	members map[string]Member // of the gossip
+	workers map[string]Member // remote ones; see roster_remote.go
+	term    uint64            // latest known
+	leader  string            // in term; "": unknown
+	led     string            // the last leader that was another member
+	asked   int               // number of AskLeader messages sent
 }
 
 // NewRoster returns the Roster of a member.
 func NewRoster(env Env, port Membership, boot RosterBoot) *Roster {
 	return &Roster{
 		env: env, port: port, self: boot.Member,
-		members: map[string]Member{boot.Member.Name: boot.Member},
+		members: map[string]Member{boot.Member.Name: boot.Member}, workers: map[string]Member{},
 	}
 }
 
@@ -57,6 +58,10 @@ func (r *Roster) Receive(msg any) {
 		r.start()
 	case MemberChanged:
 		r.changed(m.Member)
+	case WorkersChanged:
+		r.workersChanged(m)
+	case LinkChanged:
+		r.linkChanged(m)
 	case RosterWanted:
 		r.env.Send(Address{Actor: m.ReplyTo}, RosterRead{Members: r.list(), Led: r.led})
 	case store.LeaderChanged:
@@ -100,7 +105,7 @@ func (r *Roster) changed(m Member) {
 		return
 	}
 	r.members[m.Name] = m
-	r.publish(m)
+	r.publish(r.holder(m.Name))
 }
 
 // retag adopts tags of this member that its operator changed.
@@ -145,7 +150,7 @@ func (r *Roster) older(update, known Member) bool {
 
 func sameMember(a, b Member) bool {
 	return (a.Tags == nil) == (b.Tags == nil) && // no tags are not the same as unknown ones
-		a.Incarnation == b.Incarnation && a.Status == b.Status && a.Server == b.Server && maps.Equal(a.Tags, b.Tags)
+		a.Remote.Admission == b.Remote.Admission && a.Incarnation == b.Incarnation && a.Status == b.Status && a.Server == b.Server && maps.Equal(a.Tags, b.Tags)
 }
 
 func (r *Roster) publish(m Member) {
@@ -158,8 +163,10 @@ func (r *Roster) publish(m Member) {
 
 func (r *Roster) list() []Member {
 	var list []Member
-	for _, name := range slices.Sorted(maps.Keys(r.members)) {
-		list = append(list, r.members[name])
+	names := slices.AppendSeq(slices.Collect(maps.Keys(r.members)), maps.Keys(r.workers))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		list = append(list, r.holder(name))
 	}
 	return list
 }

@@ -103,6 +103,10 @@ type Scheduler struct {
 	firedAt   time.Duration // by Boot; the last FireDue
 	throttled bool          // the wait is for the next FireDue; nothing ends it early
 	more      bool          // more was due than fit into the last FireDue
+	burst     time.Time     // of the last BurstAhead
+
+	overloaded bool              // calls have waited for room since it last kept up, so other jobs overtake them
+	searched   store.DuePosition // for such jobs
 
 	maxAhead    time.Duration // a decided due time that is further in the future than this becomes undecided again
 	zoneSet     uint64        // the zone setting for which the next two fields hold
@@ -221,6 +225,7 @@ func (s *Scheduler) lead(m LeadershipGained) {
 func (s *Scheduler) reset() {
 	s.enter(schedulerIdle)
 	s.term, s.handled, s.fired, s.deferred, s.updatedUID, s.catalog = 0, nil, nil, nil, 0, nil
+	s.burst, s.overloaded, s.searched = time.Time{}, false, ""
 }
 
 // enter begins a step.
@@ -247,6 +252,8 @@ func (s *Scheduler) read() {
 		Now: s.now(), Timers: s.clock.leaderTime(),
 		// Timers and jobs that were already handled must not hide later ones.
 		Limit: maxDue + max(len(s.handled), len(s.deferred)),
+
+		Overtake: s.overloaded, Searched: s.searched,
 	})
 }
 
@@ -288,6 +295,8 @@ func (s *Scheduler) decide(m DueRead) {
 		items, moves = s.due(m)
 		booked, holds := s.booked(m.Booked)
 		items, moves = append(items, booked...), append(moves, holds...)
+		s.announce(m.NextBurst)
+		s.overloaded, s.searched = s.overloaded && s.more, m.Searched
 	}
 	switch move := s.moveCommand(moves, m.Walk); {
 	case len(items) > 0:
@@ -302,6 +311,14 @@ func (s *Scheduler) decide(m DueRead) {
 		s.proposeStep(move, s.clock.now())
 	default:
 		s.wait(min(s.untilNext(m, firing), cmp.Or(pausedFor, maxWait)))
+	}
+}
+
+// announce tells the Dispatcher of a burst, unless it knows it.
+func (s *Scheduler) announce(burst time.Time) {
+	if !burst.IsZero() && !burst.Equal(s.burst) {
+		s.burst = burst
+		s.env.Send(Address{Actor: DispatcherName}, BurstAhead{Term: s.term, At: burst})
 	}
 }
 
@@ -320,6 +337,9 @@ func (s *Scheduler) emitProbes(m DueRead) {
 // decided handles the outcome of decisions or moves.
 func (s *Scheduler) decided(m Proposed) {
 	fate := m.Fate
+	if s.overloaded = s.overloaded || m.Overloaded; !s.overloaded || !tookEffect(m) {
+		s.searched = ""
+	}
 	switch fate {
 	case FateRefused:
 		s.env.Emit(ProbeDecisionRefused)
@@ -535,9 +555,19 @@ func (s *Scheduler) dueItem(due store.DueJob, schedule *orrery.Schedule, decisio
 		},
 		Placement: s.catalog.Placement(job, config),
 		Priority:  job.Priority,
-		Start:     len(decision.Fires) > 0 && mayStart(job, due.Open) && len(s.catalog.Uses(job)) == 0,
-		Key:       record.GetUid()*0x9e3779b97f4a7c15 ^ uint64(wire.Nanos(due.Head)), // any bits will do: Choose mixes them
+		Start:     len(decision.Fires) > 0 && startsAtOnce(s.catalog, due),
+		Key:       placementKey(due),
 	}
+}
+
+// placementKey returns what spreads the choice of members for a due time. Any bits will do: Choose mixes them.
+func placementKey(due store.DueJob) uint64 {
+	return due.Record.GetUid()*0x9e3779b97f4a7c15 ^ uint64(wire.Nanos(due.Head))
+}
+
+// startsAtOnce reports whether the next execution of a job would wait neither for others nor for resources.
+func startsAtOnce(catalog *store.Catalog, due store.DueJob) bool {
+	return mayStart(&due.Job, due.Open) && len(catalog.Uses(&due.Job)) == 0
 }
 
 // emitDecisionProbes emits probes for rare decisions.

@@ -554,6 +554,7 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 			for _, s := range sent {
 				m, proposed := s.Msg.(Propose)
 				switch {
+				case s.To.Actor == DispatcherName: // the jobs are next due together
 				case !proposed:
 					_, answer := (&Store{state: state}).read(s.Msg)
 					env.give(answer)

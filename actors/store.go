@@ -53,6 +53,7 @@ type Store struct {
 	active []string // actors that were notified of the leadership
 	clock  Clock
 
+	hasWorkers  bool // some were published
 	hasArchiver bool
 	archiveWork store.ArchiveWork // as the Archiver was last notified of
 
@@ -60,6 +61,10 @@ type Store struct {
 	leader        string              // according to the log
 	declined      uint64              // the term in which the log leads, but the actors do not; 0: none
 	hashQuestions []*orrerypb.AskHash // for entries that are not applied yet
+
+	reads       []*pendingRead // oldest first; see store_read.go
+	readTurnSet bool
+	favorsShort bool // in the latest turn
 
 	snapshot      *store.Snapshot // being read by the log; nil: none
 	snapshotID    uint64
@@ -80,6 +85,7 @@ func (s *Store) Receive(msg any) {
 	}
 	switch m := msg.(type) {
 	case Start:
+		s.publishWorkers("")
 	case store.Committed:
 		s.apply(m)
 	case store.LeadershipGained:
@@ -105,6 +111,14 @@ func (s *Store) Receive(msg any) {
 		s.sendChunk()
 	case store.Restore:
 		s.restore(m)
+	case Read:
+		s.readForClient(m)
+	case ReadSealed:
+		s.readSealed(m)
+	case readTurn:
+		s.takeReadTurn()
+	case AbandonRead:
+		s.abandonRead(m)
 	default:
 		s.answer(msg)
 	}
@@ -140,9 +154,16 @@ func (s *Store) apply(m store.Committed) {
 		if !s.diverged { // they may be wrong, and are repeated after a rebuild
 			s.env.Emit(e)
 		}
-		if e.GetKind() == store.EventClockSet {
+		switch e.GetKind() {
+		case store.EventClockSet:
 			s.clock = s.clock.stepped(time.Duration(e.GetForNs()))
 			s.publishClock()
+		case store.EventWorkerAdmitted:
+			s.publishWorkers(e.GetMember())
+		case store.EventWorkerRemoved:
+			if !s.env.Knob(KnobKeepRemovedWorker) {
+				s.publishWorkers("") // the oldest removal may have been forgotten
+			}
 		}
 	}
 	s.env.Emit(StateHash{Index: m.Index, Hash: s.state.Hash()})
@@ -306,6 +327,16 @@ func (s *Store) publishCatalog(known *store.Catalog, names []string) {
 	}
 }
 
+// publishWorkers reports the remote worker with a name, or all if that is "". The Roster comes first: it must know a
+// worker before the host accepts its link.
+func (s *Store) publishWorkers(name string) {
+	changed := WorkersChanged{Workers: s.state.Workers(name), All: name == ""}
+	if s.hasWorkers = s.hasWorkers || len(changed.Workers) > 0; s.hasWorkers {
+		s.env.Send(Address{Actor: RosterName}, changed)
+		s.env.Emit(changed)
+	}
+}
+
 // publishClock sends the clock to the leader's actors, and activates those that waited for it.
 func (s *Store) publishClock() {
 	for _, name := range s.active {
@@ -373,6 +404,9 @@ var interests = map[string][]string{
 	store.EventAttemptEnded:        {DispatcherName},
 	store.EventAttemptLost:         {DispatcherName},
 	store.EventAttemptWithdrawn:    {DispatcherName, SchedulerName}, // its slot may be due immediately
+	store.EventSlotDue:             {DispatcherName},
+	store.EventSlotsHeld:           {DispatcherName},
+	store.EventSlotsStopped:        {DispatcherName},
 	store.EventWatched:             {SchedulerName},
 	store.EventReleased:            {SchedulerName}, // its deadline
 	store.EventFinishWatched:       {SchedulerName},
@@ -432,6 +466,7 @@ func (s *Store) restore(m store.Restore) {
 		s.env.Emit(StateHash{Index: s.state.Index(), Hash: s.state.Hash(), Restored: true})
 		s.noteHash()
 		s.publishArchiveWork()
+		s.publishWorkers("")
 		if s.state.Meta().GetClockSet() != set {
 			s.clockReset()
 		}
@@ -439,7 +474,7 @@ func (s *Store) restore(m store.Restore) {
 	s.log.Restored(m.ID, err)
 }
 
-// answer answers a query about the current state.
+// answer answers a query of bounded cost about the current state.
 func (s *Store) answer(msg any) {
 	to, answer := s.read(msg)
 	s.env.Send(Address{Actor: to}, answer)
@@ -449,6 +484,8 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 	switch m := msg.(type) {
 	case ReadDue:
 		return m.ReplyTo, s.readDue(m)
+	case ReadBurst:
+		return m.ReplyTo, BurstRead{Ref: m.Ref, Jobs: s.state.DueAt(m.At, m.After, m.Limit)}
 	case ReadNextDues:
 		jobs, last := s.state.NextDues(m.After, m.Limit)
 		return m.ReplyTo, NextDuesRead{Ref: m.Ref, Jobs: jobs, Last: last}
@@ -460,7 +497,7 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 		}
 		return m.ReplyTo, OpenRead{Ref: m.Ref, Executions: s.state.Assigned(m.After, m.Limit)}
 	case ReadExecutions:
-		return m.ReplyTo, ExecutionsRead{Ref: m.Ref, Executions: s.state.Executions(m.IDs)}
+		return m.ReplyTo, ExecutionsRead{Ref: m.Ref, Executions: s.state.ExecutionsWith(m.IDs, m.Slots)}
 	case ReadWatches:
 		return m.ReplyTo, WatchesRead{Ref: m.Ref, Watches: s.state.Watches()}
 	case ReadOutbox:
@@ -472,16 +509,12 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 		return m.ReplyTo, StartsRead{Ref: m.Ref, News: update, Jobs: jobs, Noted: noted, Paused: s.state.Paused()}
 	case ReadRetention:
 		return m.ReplyTo, RetentionRead{Ref: m.Ref, Forget: s.state.Retention(m.Now)}
-	case ReadSealed:
-		return m.ReplyTo, SealedRead{Ref: m.Ref, Work: s.state.ArchiveWork(), Rows: s.state.SealedRows()}
 	case ReadSecrets:
 		return m.ReplyTo, SecretsRead{Ref: m.Ref, Sealed: s.state.SecretsIn(m.Scope, m.Names, m.Admin)}
 	case ReadJob:
 		return m.ReplyTo, s.readJob(m)
 	case ReadVersion:
 		return m.ReplyTo, VersionRead{Ref: m.Ref, Version: s.state.Meta().GetVersion()}
-	case Read:
-		return m.ReplyTo, ReadDone{Ref: m.Ref, Response: s.respond(m.Request)}
 	default:
 		unexpected(StoreName, msg)
 		return
@@ -490,13 +523,22 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 
 func (s *Store) readDue(m ReadDue) DueRead {
 	jobs, nextDue := s.state.Due(m.Now, m.Limit)
+	if m.Overtake {
+		var first []store.DueJob
+		first, m.Searched = s.state.Overtaking(m.Now, m.Limit, m.Searched)
+		jobs = append(first, jobs...)
+	}
+	nextBurst := nextDue.Add(time.Second - 1).Truncate(time.Second)
+	if nextDue.IsZero() || !nextBurst.After(m.Now) || !s.state.IsBurst(nextBurst) {
+		nextBurst = time.Time{}
+	}
 	booked, nextBooked := s.state.Booked(m.Now, m.Limit)
 	if !nextBooked.IsZero() && (nextDue.IsZero() || nextBooked.Before(nextDue)) {
 		nextDue = nextBooked
 	}
 	timers, nextTimer := s.state.Timers(m.Timers, m.Limit)
 	return DueRead{
-		Ref: m.Ref, Jobs: jobs, Timers: timers, NextDue: nextDue, NextTimer: nextTimer, Walk: s.state.Walk(walkPage), Booked: booked,
+		Ref: m.Ref, Jobs: jobs, Timers: timers, NextDue: nextDue, NextTimer: nextTimer, Walk: s.state.Walk(walkPage), Booked: booked, Searched: m.Searched, NextBurst: nextBurst,
 		Paused: s.state.Paused(), Config: s.state.Config(), OtherZones: !s.state.FollowsZones(orrery.ZoneRelease()), ZoneSet: s.state.Meta().GetZoneSet(),
 	}
 }

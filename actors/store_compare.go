@@ -3,7 +3,6 @@ package actors
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -67,14 +66,6 @@ func (s *Store) setDiverged(diverged bool) {
 func (s *Store) decline(term uint64) {
 	s.declined = term
 	s.log.TransferLeadership()
-}
-
-// respond answers a client's read from the state, unless that has diverged.
-func (s *Store) respond(r *orrerypb.Request) *orrerypb.Response {
-	if s.diverged {
-		return &orrerypb.Response{Answer: refusal(orrery.Unavailable, "the state of %s has diverged from that of the other servers", s.env.Self())}
-	}
-	return s.state.Answer(r)
 }
 
 // withPlantedBug returns an entry as this server applies it: unchanged, except with KnobSkipWrite.

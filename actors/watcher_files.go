@@ -170,17 +170,23 @@ func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 	if w.spec.GetEachMember() {
 		key, otherKey = otherKey, key
 	}
-	body, _ := json.Marshal(map[string]any{"path": file.Path, "size": file.Size}) // cannot fail
-	values, err := wire.ToParams(w.spec.GetParams()).Extract(body)
+	r := w.request(key, file.Path, orrery.Given{})
+	r.Member, r.OtherKey, r.Size = a.env.Self(), otherKey, file.Size
+	setFileValues(r, wire.ToParams(w.spec.GetParams()))
+	return r
+}
+
+// setFileValues gives a booking the values that a job's parameters take from its file.
+func setFileValues(r *orrerypb.BookRequest, params orrery.Params) {
+	body, _ := json.Marshal(map[string]any{"path": r.Source, "size": r.Size}) // cannot fail
+	values, err := params.Extract(body)
 	given := orrery.Given{Values: values}
 	if err != nil {
 		given = orrery.Unfit(err)
 	}
-	r := w.request(key, file.Path, given)
-	if r.Member, r.OtherKey = a.env.Self(), otherKey; len(values) < len(w.spec.GetParams()) {
+	if r.Values = wire.FromGiven(given); len(values) < len(params) {
 		r.Body = &orrerypb.Body{Content: body}
 	}
-	return r
 }
 
 // fileAnswered continues with the next file. After a failure, the next scan finds this one again.

@@ -67,7 +67,21 @@
 # how long a failed member stays listed
 #serf-reconnect-timeout: 24h
 
-# ---- Security. Without encrypt, an agent only starts with dev or insecure
+# ---- A remote worker, which only dials out
+
+# URL of the cluster's API, such as https://orrery.example.com; makes this member a remote worker, which opens no port and needs no encrypt
+#connect: ""
+
+# file that contains only a token of the role worker; needed until the cluster has admitted this worker
+#connect-token-file: ""
+
+# that token itself, instead of connect-token-file; meant for the environment
+#connect-token: ""
+
+# CA certificates of the URL in connect (default: the system's)
+#connect-ca-file: ""
+
+# ---- Security. Without encrypt, an agent only starts with dev, insecure or connect
 
 # secret shared by all members, from orrery keygen: 16, 24 or 32 bytes in base64; gossip key and member certificates derive from it
 #encrypt: ""
@@ -172,7 +186,7 @@
 
 # ---- Jobs on this member
 
-# number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core
+# number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core, with a call as 1/128
 #slots: 0
 
 # name=amount that jobs can ask of this member with uses, such as gpu=2; cpu and memory are measured unless given

@@ -164,6 +164,7 @@ var kinds = []kind{
 	{number: 17, message: (*orrerypb.HashKnown)(nil), actors: []string{"comparer"}},
 	{number: 18, message: (*orrerypb.OfferAttempts)(nil), actors: []string{"executor"}},
 	{number: 19, message: (*orrerypb.OfferAccepted)(nil), actors: []string{"dispatcher"}},
+	{number: 20, message: (*orrerypb.ExpectCalls)(nil), actors: []string{"executor"}},
 }
 
 var kindOf, kindByNumber = indexKinds()
@@ -181,6 +182,14 @@ func indexKinds() (map[protoreflect.FullName]*kind, map[uint32]*kind) {
 		byName[d.FullName()], byNumber[k.number] = k, k
 	}
 	return byName, byNumber
+}
+
+// ReceiverOf returns the actor that accepts a message from other members, or "" if they do not exchange it.
+func ReceiverOf(msg proto.Message) string {
+	if k := kindOf[proto.MessageName(msg)]; k != nil {
+		return k.actors[0]
+	}
+	return ""
 }
 
 func (k *kind) accepts(actor string) bool { return slices.Contains(k.actors, actor) }

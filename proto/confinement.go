@@ -20,3 +20,8 @@ func ToConfinement(w *orrerypb.Confinement) *orrery.Confinement {
 	}
 	return &orrery.Confinement{Scope: w.Scope, Members: w.Members, User: w.User}
 }
+
+// ToRemote returns what a remote worker was admitted for; nil gives the zero Remote.
+func ToRemote(w *orrerypb.WorkerRecord) orrery.Remote {
+	return orrery.Remote{Admission: w.GetAdmission(), Scope: w.GetScope(), Tags: w.GetTags()}
+}

@@ -47,6 +47,7 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 		Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, History: int64(j.History), Compat: uint32(j.Compat),
 		Needs: fromNeeds(j.Needs), Days: FromDays(j.Days), ForDate: uint32(j.ForDate), WaitFor: fromNeeds(j.WaitFor), FinishBy: j.FinishBy,
 		Params: FromParams(j.Params), Uses: j.Uses, PauseAfter: int64(j.PauseAfter), Legacy: j.Legacy,
+		Each: fromEach(j.Each), Parallel: int64(j.Parallel.N), ParallelPercent: j.Parallel.Percent, StopAfter: int64(j.StopAfter),
 	}
 	if j.Retry != (orrery.Retry{}) {
 		w.Retry = fromRetry(j.Retry)
@@ -100,6 +101,7 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 		Needs: toNeeds(w.GetNeeds()), Days: ToDays(w.GetDays()), ForDate: orrery.ForDate(narrow(w.GetForDate())),
 		WaitFor: toNeeds(w.GetWaitFor()), FinishBy: w.GetFinishBy(),
 		Params: ToParams(w.GetParams()), Uses: w.GetUses(), PauseAfter: int(w.GetPauseAfter()), Legacy: w.GetLegacy(),
+		Each: toEach(w.GetEach()), Parallel: orrery.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()}, StopAfter: int(w.GetStopAfter()),
 	}
 	for _, t := range w.GetTriggers() {
 		j.Triggers = append(j.Triggers, ToTrigger(t))

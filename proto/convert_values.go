@@ -28,6 +28,18 @@ func ToParams(w map[string]*orrerypb.Param) orrery.Params {
 	})
 }
 
+// fromEach returns nil for the zero value.
+func fromEach(e orrery.Each) *orrerypb.Each {
+	if e.IsZero() {
+		return nil
+	}
+	return &orrerypb.Each{Name: e.Name, List: e.List, From: e.From, Shards: int64(e.Shards), Params: FromParams(e.Params)}
+}
+
+func toEach(w *orrerypb.Each) orrery.Each {
+	return orrery.Each{Name: w.GetName(), List: w.GetList(), From: w.GetFrom(), Shards: int(w.GetShards()), Params: ToParams(w.GetParams())}
+}
+
 // mapValues converts the values of a map. A nil map stays nil.
 func mapValues[A, B any](from map[string]A, convert func(A) B) map[string]B {
 	if from == nil {
@@ -69,6 +81,7 @@ func ToParent(w *orrerypb.Parent) orrery.Parent {
 		Job: w.GetJob(), Execution: orrery.ExecutionID(w.GetExecution()), Outcome: orrery.Outcome(narrow(w.GetOutcome())),
 		ExitCode: int(w.GetExitCode()), Output: w.GetOutput(), Results: w.GetResults(),
 		Stdout: w.GetStdout(), Cut: w.GetCut(), Sealed: w.GetSealed().GetSealed(),
+		ItemsLeftOut: int(w.GetItemsLeftOut()),
 	}
 }
 

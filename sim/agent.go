@@ -30,9 +30,12 @@ type modelAgent struct {
 	lineage     []uint64 // the incarnations on its disk
 	lane        *lane
 	host        *host
-	raft        *raft.Node   // servers only
-	replica     *replicaPort // servers only
-	gossip      *gossip.Node
+	raft        *raft.Node        // servers only
+	replica     *replicaPort      // servers only
+	gossip      *gossip.Node      // not on remote workers
+	dialled     *workerLinks      // remote workers only
+	accepted    *serverLinks      // servers only
+	links       *links            // of either; nil on other workers
 	state       *store.State      // servers only
 	newest      map[string]uint64 // the latest known incarnation of each member
 	stalled     map[string]*lane  // see streamStalled
@@ -62,10 +65,7 @@ func (l *modelAgent) start(model model) {
 	if l.release == store.Version {
 		ports.Executor.Lineage = l.lineage
 	}
-	l.gossip = gossip.New(gossipHost{l}, w.stream("gossip/"+m.name), gossip.Config{
-		Self: m.identity(), Incarnation: l.incarnation, Server: m.server, Tags: m.gossipTags(), Join: w.scenario.Members.Names(),
-	})
-	ports.Membership = l.gossip
+	join := l.openMembership(&ports)
 	if store.KnowsScopes(l.release) && w.scenario.UsesTriggers() {
 		ports.Sources = sourcesPort{l, map[uint64]*subscription{}}
 	}
@@ -83,10 +83,25 @@ func (l *modelAgent) start(model model) {
 		l.host.spawn(a)
 		l.host.post(a.Name, actors.Start{})
 	}
-	l.gossip.Start()
+	join()
 	if m.server {
 		l.raft.Start()
 	}
+}
+
+// openMembership prepares the gossip, or the links of a remote worker. join starts them.
+func (l *modelAgent) openMembership(ports *actors.Ports) (join func()) {
+	m, w := l.member, l.member.world
+	if m.remote != nil {
+		l.dialled = newWorkerLinks(l)
+		ports.Membership, l.links = l.dialled, &l.dialled.links
+		return l.dialled.start
+	}
+	l.gossip = gossip.New(gossipHost{l}, w.stream("gossip/"+m.name), gossip.Config{
+		Self: m.identity(), Incarnation: l.incarnation, Server: m.server, Tags: m.gossipTags(), Join: w.scenario.Gossiping(),
+	})
+	ports.Membership = l.gossip
+	return l.gossip.Start
 }
 
 func (l *modelAgent) openServer(ports *actors.Ports) {
@@ -95,7 +110,8 @@ func (l *modelAgent) openServer(ports *actors.Ports) {
 	if err != nil {
 		panic("sim: open the state of " + m.name + ": " + err.Error())
 	}
-	l.state = state
+	l.state, l.accepted = state, newServerLinks(l)
+	l.links = &l.accepted.links
 	cfg := raft.DefaultConfig()
 	cfg.Self = m.name
 	for _, other := range w.members {
@@ -155,6 +171,8 @@ func (l *modelAgent) receive(from string, tag byte, body []byte) {
 			return
 		}
 		l.host.post(envelope.GetToActor(), msg)
+	case frameLink:
+		l.links.receive(from, body)
 	case frameRaft:
 		if l.raft != nil {
 			l.raft.Receive(from, body)
@@ -180,6 +198,9 @@ func (l *modelAgent) Kill(powerLost bool) {
 	if !powerLost {
 		net.Up(l.member.name)
 	}
+	if !powerLost && l.links != nil {
+		l.links.reset()
+	}
 	l.close()
 }
 
@@ -196,7 +217,7 @@ func (l *modelAgent) Stop(leave bool, gone func()) {
 		l.lane.run(l.raft.TransferLeadership)
 	}
 	l.lane.after(stopTakes/2, func() {
-		if leave {
+		if leave && l.gossip != nil {
 			l.gossip.Leave()
 		}
 	})
@@ -239,7 +260,9 @@ func (l *modelAgent) Waiting() int {
 }
 
 func (l *modelAgent) Measure(peak func(what string, n int)) {
-	peak("gossip members", l.gossip.Len())
+	if l.gossip != nil {
+		peak("gossip members", l.gossip.Len())
+	}
 	if l.raft != nil {
 		first, last := l.raft.Bounds()
 		peak("log entries", int(last+1-first))
@@ -260,13 +283,29 @@ func (l *modelAgent) send(to actors.Address, msg any) {
 	if !ok {
 		panic(fmt.Sprintf("sim: %T, sent to %v, is not a network message", msg, to))
 	}
+	switch receiver := l.member.world.named[to.Member]; {
+	case l.dialled != nil:
+		l.dialled.liar.send(to, m)
+	case receiver == nil || receiver.remote == nil:
+		l.deliver(to, m)
+	case l.accepted != nil: // nobody can dial a remote worker
+		l.accepted.deliver(to, m)
+	}
+}
+
+func (l *modelAgent) envelope(to actors.Address, msg proto.Message) []byte {
 	body, err := wire.EncodeEnvelope(&orrerypb.Envelope{
 		FromMember: l.member.identity(), FromIncarnation: l.incarnation, ToMember: to.Member, ToActor: to.Actor,
-	}, m)
+	}, msg)
 	if err != nil {
 		panic(fmt.Sprintf("sim: %T to %v: %v", msg, to, err))
 	}
-	w := l.member.world
+	return body
+}
+
+// deliver sends a message to a client or a member of the gossip.
+func (l *modelAgent) deliver(to actors.Address, msg proto.Message) {
+	w, body := l.member.world, l.envelope(to, msg)
 	if l.streamStalled(to.Member, frameOverhead+len(body)) {
 		w.drop(netsim.Frame{From: l.member.name, To: to.Member}, w.trace.nameOf(msg), "behind a frame that is too large", w.current)
 		return

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -55,11 +56,11 @@ func (c *client) ask(r *orrerypb.Request, patience time.Duration, done func(*orr
 	c.try(&pendingRequest{record: len(w.history.Requests) - 1, done: done, until: w.now + patience})
 }
 
-// try sends the request to a random member.
+// try sends the request to a random member that has an API.
 func (c *client) try(a *pendingRequest) {
 	w := c.world
 	h := &w.history.Requests[a.record]
-	m := w.members[netsim.Below(c.chance, uint64(len(w.members)))]
+	m := w.named[w.gossiping[netsim.Below(c.chance, uint64(len(w.gossiping)))]]
 	a.tries++
 	h.Tries, h.Member = a.tries, m.name
 	c.ids++
@@ -161,21 +162,32 @@ func (w *World) setUp() {
 }
 
 // askInTurn sends requests one after the other. The newer ones wait until the state is raised to a version that supports them,
-// and are dropped if the run has been healed by then.
+// and are dropped if the run has been healed by then, unless remote workers wait for their tokens.
 func (c *client) askInTurn(plain, newer []*orrerypb.Request) {
 	switch w := c.world; {
+	case len(plain) > 0 && plain[0].GetPutJob() != nil && w.now < w.jobsFrom:
+		w.after(w.jobsFrom-w.now, func() { c.askInTurn(plain, newer) })
 	case len(plain) > 0:
 		patience := script.Patience
-		if plain[0].GetConfig() != nil {
-			patience += w.scenario.Lasts // the promises depend on the settings
+		if plain[0].GetConfig() != nil || plain[0].GetWriteToken() != nil {
+			patience += w.scenario.Lasts // the promises depend on the settings and the tokens
 		}
 		c.ask(plain[0], patience, func(*orrerypb.Response) { c.askInTurn(plain[1:], newer) })
-	case len(newer) == 0 || w.nemesis.Stopped():
-	case w.replica.Meta().GetVersion() >= store.NeedsVersion(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{}}):
+	case len(newer) == 0 || w.nemesis.Stopped() && len(w.scenario.Remotes) == 0:
+	case w.knowsNewer():
 		c.askInTurn(newer, nil)
 	default:
 		w.after(100*time.Millisecond, func() { c.askInTurn(nil, newer) })
 	}
+}
+
+// knowsNewer reports whether the state supports the definitions and tokens of the scenario.
+func (w *World) knowsNewer() bool {
+	version := w.replica.Meta().GetVersion()
+	if len(w.scenario.Remotes) > 0 {
+		return store.KnowsWorkers(version)
+	}
+	return version >= store.NeedsVersion(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{}})
 }
 
 // takeStep sends the request of a step. done receives the answer, or nil if the client
@@ -217,6 +229,17 @@ func (c *client) cancel(job string, done func(*orrerypb.Response)) {
 	})
 }
 
+// cancelExecution cancels an execution. A client of the API must have seen it in a list.
+func (c *client) cancelExecution(x *orrerypb.ExecutionRecord) {
+	cancel := func(*orrerypb.Response) { c.ask(script.Cancel(x.GetId()), 0, nil) }
+	if !c.world.overAPI {
+		cancel(nil)
+		return
+	}
+	list := &orrerypb.ListExecutionsRequest{Job: x.GetJobName(), Open: true}
+	c.ask(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}, 0, cancel)
+}
+
 // randomClient is a client with random requests, one at a time.
 type randomClient struct {
 	*client
@@ -248,7 +271,8 @@ func (w *World) processPlan(run *orrerypb.RunAttempt) process.Plan {
 		Hangs:       netsim.PPM(chance, uint32(j.Hangs)),
 		IgnoresTERM: j.IgnoresTerm,
 	}
-	if fails := netsim.PPM(chance, uint32(j.Fails)); fails || int(a.GetN()) <= j.FailsFirst {
+	item := run.GetParams().GetPlain()[j.Each.Name]
+	if fails := netsim.PPM(chance, uint32(j.Fails)); fails || int(a.GetN()) <= j.FailsFirst || slices.Contains(j.FailsFor, item) {
 		p.ExitCode = 1 + int(netsim.Below(chance, 100))
 	}
 	id, _ := wire.ToAttempt(a)

@@ -2,7 +2,9 @@ package sim
 
 import (
 	"slices"
+	"time"
 
+	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -11,7 +13,7 @@ import (
 // leader outside the core. docs/troubleshooting.md states this limit.
 
 // dropCutOffFromCore removes the members from the core that a remaining fault separates from the leader. Workers stay if
-// they are so many that the leader must hand over.
+// they are so many that the leader must hand over, which it never does for remote workers.
 func (w *World) dropCutOffFromCore() {
 	h := w.history
 	i := slices.IndexFunc(w.members, func(m *member) bool { return m.leadsOutside(h) })
@@ -24,7 +26,7 @@ func (w *World) dropCutOffFromCore() {
 	}
 	workers, unreached := 0, 0
 	for _, m := range w.members {
-		if !m.server {
+		if !m.server && m.remote == nil {
 			if workers++; cutOff(m) {
 				unreached++
 			}
@@ -33,7 +35,7 @@ func (w *World) dropCutOffFromCore() {
 	mustHandOver := unreached > 1 && 2*unreached > workers
 	rest := slices.DeleteFunc(slices.Clone(h.Core), func(name string) bool {
 		m := w.named[name]
-		return cutOff(m) && (m.server || !mustHandOver)
+		return cutOff(m) && (m.server || m.remote != nil || !mustHandOver)
 	})
 	if len(rest) > 0 { // an empty core would mean all members
 		h.Core = rest
@@ -50,9 +52,18 @@ func (m *member) leadsOutside(h *promise.History) bool {
 }
 
 // stalledTo reports whether the messages of m for another member wait behind a frame that is too large for their link.
+// Of a real agent, only the repetitions of that frame are seen.
 func (m *member) stalledTo(other *member) bool {
-	agent, ok := m.agent.(*modelAgent)
-	return ok && m.up() && other.up() && m.world.net.Narrowed(m.name, other.name) && agent.stalled[other.name] == other.lane
+	const repeatedWithin = 30 * time.Second // by TCP, or on a new connection
+	w := m.world
+	if !m.up() || !other.up() || !w.net.Narrowed(m.name, other.name) {
+		return false
+	}
+	if agent, ok := m.agent.(*modelAgent); ok {
+		return agent.stalled[other.name] == other.lane
+	}
+	at, lost := w.tooLarge[netsim.Link{From: m.name, To: other.name}]
+	return lost && w.now < at+repeatedWithin
 }
 
 // separated reports whether a link between two members is cut now, in either direction.

@@ -31,6 +31,10 @@ const (
 	probeReplaced       = "name-given-away"
 	probeLostRetried    = "lost-attempt-retried"
 	probeLostFailed     = "lost-attempt-failed"
+	probeLinkSilent     = "link-silent"
+	probeLinkReplaced   = "link-replaced"
+	probeLinkViolated   = "link-closed-by-gate"
+	probeReadmitted     = "worker-readmitted"
 )
 
 var ownProbes = orrery.Probes{
@@ -53,6 +57,10 @@ var ownProbes = orrery.Probes{
 	{Name: probeReplaced, Component: "agent", Marks: "gossip gave the name of a member to another machine"},
 	{Name: probeLostRetried, Component: "cluster", Marks: "an attempt was lost because its member was silent, and its retry started"},
 	{Name: probeLostFailed, Component: "cluster", Marks: "an attempt of a job with on_lost fail was lost because its member was silent"},
+	{Name: probeLinkSilent, Component: "link", Marks: "a link was closed because its pings were not answered"},
+	{Name: probeLinkReplaced, Component: "link", Marks: "a remote worker dialled a server that still held its dead link"},
+	{Name: probeLinkViolated, Component: "link", Marks: "the gate closed a link for a message that remote workers may not send"},
+	{Name: probeReadmitted, Component: "link", Marks: "another machine took the name of a removed worker"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
 

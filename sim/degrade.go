@@ -31,6 +31,9 @@ func (m *member) heal() {
 	if m.outdated() {
 		m.crash()
 	}
+	if m.remote != nil {
+		m.readmit()
+	}
 	m.start()
 }
 

@@ -32,7 +32,7 @@ type Engine interface {
 // Cluster is the machines of one run.
 type Cluster interface {
 	// Machine creates the machine of a member, powered on and without an agent. It is called
-	// once for each member, in order, before the run starts.
+	// once for each member, in order, before the run starts, and again for a namesake or a replacement.
 	Machine(at *Place) (Machine, error)
 
 	// Client connects an external client to the network.
@@ -77,6 +77,12 @@ type Machine interface {
 
 	// Measure reports the current sizes of everything that has a bound.
 	Measure(peak func(what string, n int))
+}
+
+// NAT is implemented by the machines of an engine that supports remote workers.
+type NAT interface {
+	// DropLinks silently discards all further frames of the connections that the machine has now.
+	DropLinks()
 }
 
 // Agent is a running agent process.
@@ -194,7 +200,10 @@ func (p *Place) Secret() int { return p.secret }
 // Server reports whether the member is a server.
 func (p *Place) Server() bool { return p.server }
 
-// Tags returns its tags. They must not be changed.
+// Remote reports whether the member is a remote worker. Its agent starts only once its token exists.
+func (p *Place) Remote() bool { return p.remote != nil }
+
+// Tags returns its own tags. They must not be changed.
 func (p *Place) Tags() map[string]string { return p.tags }
 
 // Slots returns how many attempts it runs concurrently, 0 for the default.

@@ -69,8 +69,8 @@ func cellScenario(source gate.Source, o obstacle) string {
 	return strings.NewReplacer("JOB", job, "PLAIN", plain).Replace("members 1 server\nlasts 2m\njob JOB\n" + a.lines + "\n" + o.lines + "\n")
 }
 
-// observe returns what happened to the run of j that arrived at 50s.
-func observe(r *Result, isEdit bool) (seen gate.Effect) {
+// observe returns what happened to a slot of the run of j that arrived at 50s.
+func observe(r *Result, isEdit bool, slot uint32) (seen gate.Effect) {
 	var latest uint64
 	for _, c := range r.History.Commits {
 		for _, e := range c.Events {
@@ -79,7 +79,7 @@ func observe(r *Result, isEdit bool) (seen gate.Effect) {
 			case e.GetJob() != "j":
 			case kind == store.EventJobPut:
 				latest = e.GetVersion()
-			case c.At < 48*time.Second:
+			case c.At < 49*time.Second, kind == store.EventAttemptAssigned && e.GetAttempt().GetSlot() != slot:
 			case kind == store.EventAttemptAssigned && isEdit:
 				seen = map[bool]gate.Effect{true: gate.Follows, false: gate.Keeps}[e.GetVersion() == latest]
 			case kind == store.EventAttemptAssigned:
@@ -110,8 +110,8 @@ func TestEachCellOfTheGate(t *testing.T) {
 			rules := gate.Of(source)
 			row := "| " + rules.Name + " |"
 			for _, o := range columns {
-				if row += fmt.Sprintf(" %s |", o.effect(rules)); source != gate.TestRun {
-					t.Run(rules.Name+"/"+o.title, func(t *testing.T) { testCell(t, source, o, i == 1) })
+				if row += fmt.Sprintf(" %s |", o.effect(rules)); source < gate.TestRun {
+					t.Run(rules.Name+"/"+o.title, func(t *testing.T) { testCell(t, source, o, i == 1, 0) })
 				}
 			}
 			rows = append(rows, row)
@@ -121,7 +121,7 @@ func TestEachCellOfTheGate(t *testing.T) {
 	checkTables(t, "../docs/waiting.md", tables)
 }
 
-func testCell(t *testing.T, source gate.Source, o obstacle, isEdit bool) {
+func testCell(t *testing.T, source gate.Source, o obstacle, isEdit bool, slot uint32) {
 	text := cellScenario(source, o)
 	s, err := scenario.Parse("cell", []byte(text))
 	if err != nil {
@@ -131,12 +131,40 @@ func testCell(t *testing.T, source gate.Source, o obstacle, isEdit bool) {
 	if err != nil {
 		t.Fatalf("%v in\n%s", err, text)
 	}
-	if got, want := observe(r, isEdit), o.effect(gate.Of(source)); got != want {
+	if got, want := observe(r, isEdit, slot), o.effect(gate.Of(source)); got != want {
 		t.Errorf("the run %q, but the table says %q, in\n%s", got, want, text)
 	}
 	for _, v := range r.Verdicts { // the reference scheduler among them
 		if !v.Kept() {
 			t.Errorf("%s: %s, in\n%s", v.Promise, v.Evidence[0].Text, text)
+		}
+	}
+}
+
+// The second item of a run has its turn at 54s.
+var obstaclesOfItems = []obstacle{
+	{"pause", func(r gate.Rules) gate.Effect { return r.Pause }, "", "pause hold from 52s until 90s jobs j"},
+	{"schedule paused", func(r gate.Rules) gate.Effect { return r.SchedulePaused }, "", "at 52s pause scheduler\nat 90s resume scheduler"},
+	{"disabled", func(r gate.Rules) gate.Effect { return r.Disabled }, "", "at 52s toggle j\nat 90s toggle j"},
+	{"overlap", func(r gate.Rules) gate.Effect { return r.Overlap }, "", "at 52s put JOB overlap skip"},
+	{"resources", func(r gate.Rules) gate.Effect { return r.Resources }, "uses door=1", strings.NewReplacer("45s", "52s", "60s", "90s").Replace(door)},
+	{"scope", func(r gate.Rules) gate.Effect { return r.Scope }, "scope shop",
+		"scope shop run-as any\nat 52s put scope shop members role=none run-as any\nat 90s put scope shop run-as any"},
+	{"member", func(r gate.Rules) gate.Effect { return r.Member }, "", "tag m1 role=db\npause hold from 52s until 90s members role=db"},
+	{"edit", func(r gate.Rules) gate.Effect { return r.Edit }, "", "at 52s put JOB timeout 1m"},
+	{"edit that removes a parameter", func(r gate.Rules) gate.Effect { return r.Unfit }, "", "at 52s put PLAIN"},
+	{"delete", func(r gate.Rules) gate.Effect { return r.Delete }, "", "at 52s delete j"},
+}
+
+func TestEachCellOfTheGateForAnItem(t *testing.T) {
+	for source := range gate.TestRun {
+		for _, o := range obstaclesOfItems {
+			if own := o.effect(gate.Of(gate.Item)); own != gate.Inherits {
+				o.effect = func(gate.Rules) gate.Effect { return own }
+			}
+			if o.job += " each 2 parallel 1 takes 4s"; source != gate.Retry {
+				t.Run(gate.Of(source).Name+"/"+o.title, func(t *testing.T) { testCell(t, source, o, strings.HasPrefix(o.title, "edit"), 1) })
+			}
 		}
 	}
 }

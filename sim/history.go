@@ -37,6 +37,7 @@ func (w *World) committed(m *member, c store.Committed) {
 		last.EntryHash = promise.EntryHash(c.Entry)
 		last.Entry, _ = wire.DecodeEntry(c.Entry)
 	}
+	w.followWorkers(&w.history.Commits[len(w.history.Commits)-1])
 	for _, e := range events {
 		w.note(Noted, m.name, "state", e, "%s", e.GetKind())
 		if event, ok := script.StateEvents[e.GetKind()]; ok {
@@ -135,7 +136,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		Member: m.name, Incarnation: p.Run.GetIncarnation(), Attempt: id, Fence: fence,
 		Job: p.Run.GetJob(), UID: orrery.UID(p.Run.GetUid()), Exclusive: p.Run.GetExclusive(),
 		Date: orrery.Date(p.Run.GetDate()), Cause: orrery.CauseKind(p.Run.GetCause()),
-		Params: p.Run.GetParams().GetPlain(), Started: w.now, Ended: -1,
+		Params: p.Run.GetParams().GetPlain(), Index: int(p.Run.GetIndex()), Total: int(p.Run.GetTotal()), Started: w.now, Ended: -1,
 	}
 	users := m.runAs // as in the real supervisor; that of an older release knows no scopes
 	if store.KnowsScopes(m.release) {

@@ -23,6 +23,7 @@ type member struct {
 	name       string
 	namesakeOf string // for a namesake: the member whose name its agent uses
 	server     bool
+	remote     *remote // nil unless it is a remote worker
 	tags       map[string]string
 	slots      int
 	resources  map[string]int64
@@ -33,7 +34,7 @@ type member struct {
 	naturalOffset time.Duration     // offset of its wall clock without faults
 	targetOffset  time.Duration     // intended offset now; a drift adds to it
 	booted        time.Duration     // its clock at power-on; the start of Boot
-	degradations  []*scenario.Fault // current faults of clocks, disk and speed
+	degradations  []*scenario.Fault // current faults of clocks, disk and speed, and lies
 	slow          scenario.Range    // delay after each action of its agent, from all of them
 	tearGen       int               // counts tear faults; a change disarms the pending one
 	onStart       []func()          // called when the agent has started
@@ -42,6 +43,7 @@ type member struct {
 	supervisor    *process.Supervisor
 	processHost   *processHost // of the supervisor
 	powerOns      int          // how often the machine was switched on
+	replacements  int          // how often another machine has taken its name
 	power         *lane        // of the supervisor; dies only with the power
 	agent         Agent        // the last one if the member is down; nil before the first
 	lane          *lane        // of the agent
@@ -66,7 +68,7 @@ func (m *member) gossipTags() map[string]string {
 
 func (w *World) addMember(name string, server bool) error {
 	m := w.newMember(name)
-	m.server = server
+	m.server, m.remote = server, newRemote(w.scenario, name)
 	for _, t := range w.scenario.Tags {
 		if t.Member == name {
 			m.tags[t.Key] = t.Value
@@ -83,7 +85,7 @@ func (w *World) addMember(name string, server bool) error {
 		}
 	}
 	w.members = append(w.members, m)
-	w.history.Members = append(w.history.Members, promise.Member{Name: name, Server: server, Tags: m.gossipTags(), Slots: m.slots, Resources: m.resources, RunAs: m.runAs})
+	w.history.Members = append(w.history.Members, m.describe())
 	m.recordClock()
 	return m.setUp()
 }
@@ -126,7 +128,7 @@ func (m *member) powerOn() {
 func (m *member) up() bool { return m.lane != nil && !m.lane.dead }
 
 // outdated reports whether the agent runs with an old cluster secret.
-func (m *member) outdated() bool { return m.up() && m.secret != m.world.secret }
+func (m *member) outdated() bool { return m.up() && m.remote == nil && m.secret != m.world.secret }
 
 // leader returns the leader in the highest term, or nil.
 func (w *World) leader() *member {
@@ -155,13 +157,17 @@ func (m *member) boot() time.Duration { return m.clock.bootTime(m.world.now) - m
 // wall returns the machine's wall clock.
 func (m *member) wall() time.Time { return m.world.wall().Add(m.clock.ahead(m.world.now)) }
 
-// start starts the agent, after the previous one has stopped.
+// start starts the agent, after the previous one has stopped. A remote worker waits for its token.
 func (m *member) start() {
 	if m.up() {
 		m.restartWanted = m.restartWanted || m.stopping
 		return
 	}
 	if m.starting {
+		return
+	}
+	if m.remote != nil && m.remote.token == 0 {
+		m.restartLater()
 		return
 	}
 	m.starting = true
@@ -339,6 +345,8 @@ func (h *processHost) Started(p *process.Process) {
 	h.world.processStarted(h.member, p)
 	if all := h.world.history.Processes; h.abandoned != nil {
 		all[len(all)-1].Abandoned = h.abandoned.at
+	} else if h.remote != nil && h.remote.removed { // the order was on its way
+		all[len(all)-1].Abandoned = h.world.now
 	}
 }
 

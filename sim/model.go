@@ -124,13 +124,15 @@ func (m *modelMachine) Begin(p *Process, release uint32) Agent {
 // Receive handles a frame from the network. A paused agent gets it when it resumes, because
 // the kernel buffers it.
 func (m *modelMachine) Receive(from string, tag byte, body []byte) {
-	if sender := m.member.world.named[from]; sender != nil && sender.secret != m.member.secret {
+	if sender := m.member.world.named[from]; sender != nil && tag != frameLink && sender.secret != m.member.secret {
 		m.member.world.probe(probeOtherSecret)
 		return
 	}
 	if l := m.agent; l != nil && !l.lane.dead {
 		p := &Process{l.lane, m.member}
 		p.Because(func() { l.receive(from, tag, body) })()
+	} else if tag == frameLink {
+		m.member.refuseLink(from, body)
 	} else if _, member := m.member.world.named[from]; !member && tag == frameActor {
 		m.refuse(from, body)
 	}
@@ -194,7 +196,13 @@ func (e *env) After(d time.Duration, msg any) (stop func()) {
 	return e.agent.lane.after(d, func() { e.agent.host.post(e.actor, msg) })
 }
 
-func (e *env) Emit(event any) { e.agent.member.world.emitted(e.agent.member, e.actor, event) }
+func (e *env) Emit(event any) {
+	if change, ok := event.(actors.WorkersChanged); ok { // it is for the host; the trace has the events of the state
+		e.agent.accepted.workersChanged(change)
+		return
+	}
+	e.agent.member.world.emitted(e.agent.member, e.actor, event)
+}
 
 func (e *env) Chance(what string) bool { return e.agent.member.world.buggify(what) }
 func (e *env) Knob(name string) bool   { return e.agent.member.world.knobs[name] }

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/process"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
+	"github.com/orrery-scheduler/orrery/sim/script"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -23,7 +24,7 @@ func (w *World) namesake(of *member) *member {
 		return m
 	}
 	m := w.newMember(namesakePrefix + of.name)
-	m.namesakeOf, m.tags, m.release = of.name, of.tags, of.release
+	m.namesakeOf, m.tags, m.release, m.remote = of.name, of.tags, of.release, of.remote
 	if err := m.setUp(); err != nil {
 		panic("sim: " + err.Error())
 	}
@@ -52,8 +53,12 @@ const gossipRecovery = 30 * time.Second
 
 // nameIsFree reports whether real gossip may consider a member failed or left, so that the next machine that asks for its
 // name gets it. Only the model
-// follows such a replacement; other engines remove the namesake before.
+// follows such a replacement; other engines remove the namesake before. The name of a remote worker is free until its
+// admission, and at any time if the scenario may remove it.
 func (w *World) nameIsFree(name string) bool {
+	if r := w.named[name].remote; r != nil {
+		return r.admission == 0 || slices.ContainsFunc(w.nemesis.Lines, func(l *script.Line) bool { return l.Does(scenario.Remove) })
+	}
 	harmless := []scenario.Verb{scenario.Namesake, scenario.Skew, scenario.Jump, scenario.Drift, scenario.Duplicate, scenario.TransferLeader}
 	return w.overAPI && slices.ContainsFunc(w.history.Faults, func(f promise.Fault) bool {
 		hits := len(f.Members) == 0 || slices.Contains(f.Members, name)
@@ -105,7 +110,7 @@ func (w *World) claimName(namesake *member) {
 	}
 	for _, m := range w.members {
 		switch {
-		case m == owner || !m.up():
+		case m == owner || !m.up() || m.remote != nil:
 		case m.agent.(*modelAgent).gossip.NameIsFree(owner.name):
 			free++
 		default:
@@ -116,6 +121,7 @@ func (w *World) claimName(namesake *member) {
 		w.urgent = append(w.urgent, func() {
 			if namesake.up() {
 				namesake.removeNamesake()
+				w.probe(probeReplaced)
 				owner.replace()
 			}
 		})
@@ -133,18 +139,14 @@ type abandoned struct {
 // replace continues a member on an empty machine. Its clock, and the faults that hit its name, stay.
 func (m *member) replace() {
 	w := m.world
-	w.probe(probeReplaced)
+	m.replacements++
 	w.note(Noted, m.name, "", nil, "another machine took its name")
 	fault := w.history.BeginFault(promise.Fault{Verb: promise.Replaced, Text: "another machine takes the name " + m.name, Members: []string{m.name}}, w.now)
 	m.onStart = append(m.onStart, func() { w.history.EndFault(fault, w.now) })
-	for fence, i := range m.processIndex {
-		if m.supervisor.Run(fence) != nil {
-			w.history.Processes[i].Abandoned = w.now
-		}
-	}
+	m.abandonProcesses()
 	old := &abandoned{supervisor: m.supervisor, power: m.power, booted: m.booted, at: w.now}
 	w.abandoned, m.processHost.abandoned = append(w.abandoned, old), old
-	incarnation := m.machine.(*modelMachine).incarnation
+	former := m.machine
 	m.kill(true)
 	m.machine.PowerLoss()
 	m.supervisor = nil
@@ -152,9 +154,21 @@ func (m *member) replace() {
 	if err := m.setUp(); err != nil {
 		panic("sim: " + err.Error())
 	}
-	m.machine.(*modelMachine).after = incarnation // by a correct clock, it starts later
+	if model, ok := m.machine.(*modelMachine); ok && m.remote == nil {
+		model.after = former.(*modelMachine).incarnation // by a correct clock, it starts later
+	}
 	m.applyDegradations()
 	m.start()
+}
+
+// abandonProcesses records that the results which the machine still owes will never arrive.
+func (m *member) abandonProcesses() {
+	w := m.world
+	for fence, i := range m.processIndex {
+		if m.supervisor.Run(fence) != nil {
+			w.history.Processes[i].Abandoned = w.now
+		}
+	}
 }
 
 // switchOffAbandoned does what status asks of an operator: it switches the abandoned machines off, and then cancels
@@ -182,7 +196,7 @@ func (w *World) cancelOrphans(n int) {
 	}
 	for _, x := range w.replica.Executions(ids) {
 		if x.Definition.Job.OnLost == orrery.OnLostWait {
-			w.nemesis.user.ask(&orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: x.Execution.GetId()}}}, 0, nil)
+			w.nemesis.user.cancelExecution(x.Execution)
 		}
 	}
 	w.after(2*time.Second, func() { w.cancelOrphans(n) })

@@ -34,7 +34,9 @@ func newNemesis(w *World) *nemesis {
 		n.AddFault(f, stream("nemesis/"+f.String()))
 	}
 	for _, m := range w.members {
-		m.release = n.firstRelease()
+		if m.release = n.firstRelease(); m.remote != nil {
+			m.release = store.Version // no earlier one can dial
+		}
 	}
 	w.history.Upgrade = n.firstRelease() != store.Version
 	for _, s := range w.scenario.Steps {
@@ -180,12 +182,25 @@ func (x executor) HealCore(core []string) {
 }
 
 func (x executor) Inject(f scenario.Fault) {
+	if f.Verb == scenario.Lie && x.overAPI { // a swarm has drawn it
+		x.Log("skipped: only the agents of the model can lie")
+		return
+	}
 	for _, name := range script.Names(f.Targets) {
 		if f.Verb == scenario.Namesake && x.nameIsFree(name) {
 			continue
 		}
+		if f.Verb == scenario.Remove {
+			x.remove(x.named[name], f.For.Hi)
+			continue
+		}
 		m, end := x.named[name], x.Record(f, []string{name})
 		switch f.Verb {
+		case scenario.DropLinks:
+			if nat, ok := m.machine.(NAT); ok {
+				nat.DropLinks()
+			}
+			end()
 		case scenario.Tear:
 			m.onStart = append(m.onStart, end)
 			x.tear(m, f.For.Hi)

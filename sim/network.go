@@ -13,6 +13,7 @@ const (
 	frameRaft   = 'R'
 	frameGossip = 'G'
 	frameState  = 'S' // of a rebuild
+	frameLink   = 'L' // between a remote worker and a server
 )
 
 // frameOverhead is what transmit adds to a payload: the type and the seal.
@@ -31,6 +32,9 @@ func (w *World) transmit(from, to string, tag byte, what string, payload []byte,
 	w.messages++
 	f.ID, f.From, f.To, f.Bytes = w.frames, from, to, sealed
 	deliveries, verdict := w.net.Send(w.arrivals[:0], w.now, w.netChance, f)
+	if verdict == netsim.Cut && len(sealed) > netsim.MaxThin {
+		w.tooLarge[netsim.Link{From: from, To: to}] = w.now
+	}
 	step := w.trace.add(Record{Cause: w.current, At: w.now, Kind: Sent, Member: from, Actor: to, What: what, Data: verdictForTrace(verdict)}, sealed)
 	w.scheduleDeliveries(deliveries, what, step)
 }

@@ -47,7 +47,8 @@ type World struct {
 	net       *netsim.Net
 	netChance *rand.Rand
 	frames    uint64
-	arrivals  []netsim.Delivery // reused
+	tooLarge  map[netsim.Link]time.Duration // when a narrow link last lost a frame
+	arrivals  []netsim.Delivery             // reused
 
 	members []*member
 	named   map[string]*member // members and namesakes by network name
@@ -57,6 +58,10 @@ type World struct {
 	secret    int          // number of the cluster secret for new agents, from 0
 	namesakes []*member    // machines whose agents use a member's name
 	abandoned []*abandoned // machines that have lost theirs
+
+	gossiping   []string      // the members that are no remote workers
+	connections uint64        // that remote workers have dialled
+	jobsFrom    time.Duration // when those workers are expected to be there
 
 	trace   *trace
 	history *promise.History
@@ -109,9 +114,9 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 		return nil, fmt.Errorf("open the replica: %w", err)
 	}
 	w := &World{
-		scenario: s, seed: seed, knobs: map[string]bool{}, named: map[string]*member{},
+		scenario: s, seed: seed, knobs: map[string]bool{}, named: map[string]*member{}, gossiping: s.Gossiping(),
 		trace: newTrace(opts.Keep, opts.Watch), replica: replica, probes: map[string]uint64{}, streams: map[string]*rand.Rand{},
-		rarePPM: map[string]uint32{}, branch: opts.Branch, entries: map[loggedKey]loggedAs{},
+		rarePPM: map[string]uint32{}, branch: opts.Branch, entries: map[loggedKey]loggedAs{}, tooLarge: map[netsim.Link]time.Duration{},
 	}
 	if opts.Cover {
 		w.cover = &cover{seen: map[string]uint64{}}

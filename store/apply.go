@@ -86,6 +86,8 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.writeNamed(body.WriteNamed)
 	case *orrerypb.Command_WriteToken:
 		answer = c.writeToken(body.WriteToken)
+	case *orrerypb.Command_WriteWorker:
+		answer = c.writeWorker(body.WriteWorker)
 	case *orrerypb.Command_Note:
 		answer = c.note()
 	case *orrerypb.Command_MoveDue:

@@ -96,12 +96,15 @@ func mayStart(j *orrerypb.JobState, def *Definition, policy orrery.Overlap, lane
 
 // start lets an execution run on the chosen members, or once some are found.
 func (c *transaction) start(x *execution, members []*orrerypb.Place) bool {
-	if len(x.Members) > 0 {
+	if followEach(x); len(x.Members) > 0 {
 		c.pinSlots(x)
 		return false
 	}
 	if x.Ready = true; x.UnderQuota {
 		members = nil // only the line gives out the quota
+	}
+	if len(members) > 0 && lacksItems(x) {
+		members = nil // an Assign ends it: a success or a failure has consequences that a decision must not meet halfway
 	}
 	if c.job(x.Uid).noMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
 		x.Reason = string(orrery.ReasonUnplaced) // it waits for the same reason as the previous one
@@ -221,7 +224,7 @@ func (c *transaction) oldestOpen(j *job) (id uint64) {
 // handleUnplaced handles the leader's report that no member could take an execution that may start.
 // Its start deadline applies separately, whatever the misfire policy.
 func (c *transaction) handleUnplaced(x *execution) bool {
-	if !c.raisedTo(versionPlacement) || !x.Ready || len(x.Slots) > 0 {
+	if !c.raisedTo(versionPlacement) || !x.Ready || hasSlots(x.ExecutionRecord) {
 		return false
 	}
 	j, reported := c.job(x.Uid), isUnplaced(x)
@@ -252,7 +255,7 @@ func (c *transaction) unplacedPolicy(j *job) orrery.MisfirePolicy {
 
 // isUnplaced reports whether an open execution has not found a member in time.
 func isUnplaced(x *execution) bool {
-	return len(x.Slots) == 0 && x.Reason == string(orrery.ReasonUnplaced)
+	return !hasSlots(x.ExecutionRecord) && x.Reason == string(orrery.ReasonUnplaced)
 }
 
 // hasDueTime reports whether an execution was created for a due time.

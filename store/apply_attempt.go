@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,7 +30,7 @@ func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
 			answer.Stale = true
 			continue
 		}
-		if len(item.Slots) == 0 && c.handleUnplaced(x) || c.assignExecution(x, item.Slots) || c.strand(x, item.Slots, item.Paused) {
+		if len(item.Slots) == 0 && c.handleUnplaced(x) || c.assignExecution(x, item.Slots) || c.passOver(x, item.Slots) || c.strand(x, item.Slots, item.Paused) {
 			answer.Changed = true
 		}
 	}
@@ -37,13 +38,17 @@ func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
 }
 
 func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssignment) bool {
-	if len(x.Slots) == 0 {
+	if !hasSlots(x.ExecutionRecord) {
 		places, whole := firstPlaces(slots)
 		if !whole || waitsInLane(x.ExecutionRecord) {
 			return false
 		}
 		if c.tooLate(x) {
 			c.skipLate(x)
+			return true
+		}
+		if lacksItems(x) {
+			c.endWithoutItems(x)
 			return true
 		}
 		if !c.fits(x) {
@@ -53,15 +58,17 @@ func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssign
 		c.save(x)
 		return true
 	}
-	changed, started := false, hasStarted(x)
+	changed, started := false, hasStarted(x.ExecutionRecord)
 	for _, s := range slots {
-		if int(s.Slot) >= len(x.Slots) || s.Place.GetMember() == "" {
+		if s.Place.GetMember() == "" || !c.awaitsAttempt(x, s) || !c.fits(x) {
 			continue
 		}
-		slot := x.Slots[s.Slot]
-		if slot.State == uint32(orrery.StateBackoff) && s.N == slot.N+1 && c.fits(x) {
-			c.beginAttempt(x, int(s.Slot), s.Place)
-			changed = true
+		if p := x.Progress; p != nil && !p.Items && s.Place.Member != c.slot(x, int(s.Slot)).Member {
+			continue // a repeated choice of its first members, which may differ
+		}
+		c.beginAttempt(x, int(s.Slot), s.Place)
+		if changed = true; x.Progress != nil {
+			c.save(x) // for what the next item may use
 		}
 	}
 	if !changed {
@@ -70,8 +77,18 @@ func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssign
 	if !started {
 		c.markStarted(x)
 	}
+	c.giveTurns(x)
 	c.save(x)
 	return true
+}
+
+// awaitsAttempt reports whether the slot in an assignment exists, and waits for that attempt.
+func (c *transaction) awaitsAttempt(x *execution, s *orrerypb.SlotAssignment) bool {
+	if int(s.Slot) >= countSlots(x.ExecutionRecord) {
+		return false
+	}
+	slot := c.slot(x, int(s.Slot))
+	return slot.State == uint32(orrery.StateBackoff) && s.N == slot.N+1
 }
 
 // firstPlaces returns the places of first attempts on slots 0, 1, 2 …; whole is false if the
@@ -86,12 +103,15 @@ func firstPlaces(slots []*orrerypb.SlotAssignment) (places []*orrerypb.Place, wh
 	return places, len(places) > 0
 }
 
-// createSlots creates the slots of an execution, one per member, and starts their first attempts.
+// createSlots creates the slots of an execution, and starts their first attempts as far as it is their turn.
 func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
-	x.Ready, x.Slots, x.HandOver = false, make([]*orrerypb.SlotRecord, len(places)), c.handOver(x)
-	for i, place := range places {
-		x.Slots[i] = &orrerypb.SlotRecord{}
-		c.beginAttempt(x, i, place)
+	if x.Ready, x.ReadyNs, x.HandOver = false, 0, c.handOver(x); x.fansOut() {
+		c.startTurns(x, places)
+	} else {
+		for i, place := range places {
+			x.Slots = append(x.Slots, &orrerypb.SlotRecord{})
+			c.beginAttempt(x, i, place)
+		}
 	}
 	c.markStarted(x)
 }
@@ -106,32 +126,38 @@ func (c *transaction) markStarted(x *execution) {
 // pinSlots creates the slots of an execution whose members are given. Each slot begins with an
 // expired back-off, so it is placed like a retry: when its member is present and has capacity.
 func (c *transaction) pinSlots(x *execution) {
-	x.HandOver = c.handOver(x)
-	for _, member := range x.Members {
-		x.Slots = append(x.Slots, &orrerypb.SlotRecord{
-			State: uint32(orrery.StateBackoff), Member: member, BackoffSetNs: c.at, BackoffTerm: c.s.term,
-		})
+	if x.HandOver = c.handOver(x); x.fansOut() {
+		c.lineUp(x, x.Members)
+	} else {
+		for i, member := range x.Members {
+			x.Slots = append(x.Slots, &orrerypb.SlotRecord{
+				State: uint32(orrery.StateBackoff), Member: member, BackoffSetNs: c.at, BackoffTerm: c.s.term, Item: rerunAt(x, i),
+			})
+		}
+		x.Rerun = nil
 	}
 	c.markReleased(x)
+	c.giveTurns(x)
 	c.save(x)
 }
 
 // beginAttempt assigns a slot's next attempt to a member, with a new fence.
 func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
-	slot := x.Slots[i]
+	slot := c.slot(x, i)
 	x.Reason = ""
 	slot.N++
-	slot.Handed = nil
+	slot.Handed, slot.ResultsCut = nil, false
 	slot.State, slot.Orphaned = uint32(orrery.StateRunning), false
 	slot.Member, slot.Incarnation, slot.Fence = place.Member, place.Incarnation, c.nextFence(slot)
 	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = 0, 0, 0
-	attempt := &orrerypb.AttemptRecord{N: slot.N, Member: slot.Member, Fence: slot.Fence, AssignedNs: c.at}
+	attempt := &orrerypb.AttemptRecord{N: slot.N, Member: slot.Member, Admission: place.Admission, Fence: slot.Fence, AssignedNs: c.at}
 	slot.Attempts = append(slot.Attempts, attempt)
 	if surplus := len(slot.Attempts) - attemptsKept; surplus > 0 {
 		slot.Attempts = slot.Attempts[surplus:]
 	}
+	c.saveSlot(x, i)
 	c.emitAttempt(x, i, attempt, &orrerypb.Event{
-		Kind: EventAttemptAssigned, Incarnation: slot.Incarnation, Cause: x.Cause, DueNs: x.DueNs,
+		Kind: EventAttemptAssigned, Incarnation: slot.Incarnation, Cause: x.Cause, DueNs: x.DueNs, Call: x.isCall(),
 	})
 }
 
@@ -151,8 +177,8 @@ func (c *transaction) finish(command *orrerypb.Finish) *orrerypb.Answer {
 	answer := unchanged()
 	for _, item := range command.Items {
 		x, i, attempt := c.attempt(item.Attempt)
-		if attempt == nil {
-			continue // no longer kept, or never existed
+		if attempt == nil || !c.isOwnResult(item, attempt) {
+			continue // no longer kept, never existed, or forged
 		}
 		switch {
 		case attempt.Outcome == uint32(orrery.OutcomeNone):
@@ -170,10 +196,10 @@ func (c *transaction) finish(command *orrerypb.Finish) *orrerypb.Answer {
 // a slot can be without an outcome.
 func (c *transaction) attempt(ref *orrerypb.AttemptRef) (*execution, int, *orrerypb.AttemptRecord) {
 	x := c.execution(ref.GetExecution())
-	if x == nil || int(ref.Slot) >= len(x.Slots) {
+	if x == nil || int(ref.Slot) >= countSlots(x.ExecutionRecord) {
 		return nil, 0, nil
 	}
-	for _, a := range x.Slots[ref.Slot].Attempts {
+	for _, a := range c.slot(x, int(ref.Slot)).Attempts {
 		if a.N == ref.N && a.Fence == ref.Fence {
 			return x, int(ref.Slot), a
 		}
@@ -189,13 +215,13 @@ func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord,
 		c.reportMissed(c.job(x.Uid), x, orrery.ReasonStartDeadline)
 	}
 	a.EndedNs, a.Outcome, a.Reason, a.Result = c.at, uint32(how), result.GetReason(), withTail(result)
-	if i == 0 && a.N == 1 && result.GetStartedNs() != 0 {
+	if i == 0 && a.N == 1 && result.GetStartedNs() != 0 && x.Progress == nil {
 		x.StartedNs = result.StartedNs
 	}
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded})
-	c.keepResults(x, x.Slots[i])
-	keepHanded(x, x.Slots[i], result)
-	if result.GetReason() != string(orrery.ReasonParameters) {
+	c.keepResults(x, c.slot(x, i))
+	keepHanded(x, c.slot(x, i), result)
+	if result.GetReason() != string(orrery.ReasonParameters) && x.Progress == nil {
 		c.keepSpan(x, how, result)
 	}
 	c.afterAttempt(x, i, how)
@@ -212,6 +238,10 @@ func (c *transaction) attachLate(x *execution, i int, a *orrerypb.AttemptRecord,
 		c.job(x.Uid).SuccessCount++
 		c.saveJob(c.job(x.Uid))
 	}
+	if x.Progress != nil {
+		boundLate(x.Progress, a)
+	}
+	c.saveSlot(x, i)
 	c.save(x)
 	c.archive(x)
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded, Late: true})
@@ -267,16 +297,20 @@ func (c *transaction) lost(command *orrerypb.Lost) *orrerypb.Answer {
 
 // lose declares the running attempt of a slot lost.
 func (c *transaction) lose(x *execution, i int, reason string) {
-	a := lastAttempt(x.Slots[i])
+	a := lastAttempt(c.slot(x, i))
 	a.EndedNs, a.Outcome, a.Reason = c.at, uint32(orrery.OutcomeLost), reason
-	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptLost, Incarnation: x.Slots[i].Incarnation})
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptLost, Incarnation: c.slot(x, i).Incarnation})
 	c.afterAttempt(x, i, orrery.OutcomeLost)
 }
 
 // afterAttempt decides what follows an attempt: a retry, or the end of its slot.
 func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
-	slot := x.Slots[i]
-	if c.shouldRetry(x, slot, how) {
+	slot := c.slot(x, i)
+	again := c.shouldRetry(x, slot, how)
+	if x.Progress != nil {
+		bound(x.Progress, slot, !again)
+	}
+	if again {
 		c.backOff(x, i)
 		c.save(x)
 		c.checkSoon(c.job(x.Uid), x.Date)
@@ -285,8 +319,17 @@ func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
 	if how != orrery.OutcomeSucceeded && x.Cancelling != "" {
 		how = stoppedOutcome(x.Cancelling)
 	}
-	slot.State, slot.Outcome = uint32(orrery.StateClosed), uint32(how)
+	if c.closeSlot(x, i, how); x.Progress != nil && c.s.knobs != nil {
+		c.plantTurnBugs(x, i)
+	}
 	c.closeIfDone(x)
+}
+
+// closeSlot ends a slot. [transaction.closeIfDone] must follow.
+func (c *transaction) closeSlot(x *execution, i int, outcome orrery.Outcome) {
+	slot := c.slot(x, i)
+	slot.State, slot.Outcome = uint32(orrery.StateClosed), uint32(outcome)
+	c.saveSlot(x, i)
 }
 
 // shouldRetry reports whether a slot gets another attempt.
@@ -310,12 +353,13 @@ func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how o
 // backOff makes a slot wait for its next attempt. The state stores a duration, so a change of
 // leaders and clocks at most doubles the wait.
 func (c *transaction) backOff(x *execution, i int) {
-	slot := x.Slots[i]
+	slot := c.slot(x, i)
 	slot.State = uint32(orrery.StateBackoff)
 	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, backoffFor(x.def, x.Id, i, slot.N), c.s.term
 	if c.s.knobs["no-backoff"] {
 		slot.BackoffForNs = 0
 	}
+	c.saveSlot(x, i)
 	last := slot.Attempts[len(slot.Attempts)-1]
 	c.emitAttempt(x, i, last, &orrerypb.Event{Kind: EventBackoffSet, ForNs: slot.BackoffForNs})
 }
@@ -343,7 +387,7 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 	switch reason {
 	case orrery.ReasonUser, orrery.ReasonDeadline:
 	case orrery.ReasonStartDeadline:
-		if len(x.Slots) > 0 {
+		if hasSlots(x.ExecutionRecord) {
 			return unchanged() // it started in time
 		}
 		if c.raisedTo(versionStartDeadline) {
@@ -369,7 +413,7 @@ func (c *transaction) stopAttempts(x *execution, reason orrery.Reason) bool {
 	}
 	x.Cancelling = string(reason)
 	outcome := stoppedOutcome(x.Cancelling)
-	if len(x.Slots) == 0 {
+	if !hasSlots(x.ExecutionRecord) {
 		c.close(x, outcome, reason)
 		return true
 	}
@@ -377,7 +421,7 @@ func (c *transaction) stopAttempts(x *execution, reason orrery.Reason) bool {
 		c.endElsewhere(x, outcome, reason)
 		return true
 	}
-	closeBackoffs(x, outcome)
+	c.closeWaiting(x, outcome)
 	if isRunning(x.ExecutionRecord) {
 		c.emitExecution(x, &orrerypb.Event{Kind: EventCancelling, Reason: string(reason)})
 	}
@@ -395,10 +439,11 @@ func stoppedOutcome(reason string) orrery.Outcome {
 	return orrery.OutcomeCancelled
 }
 
-func closeBackoffs(x *execution, outcome orrery.Outcome) {
-	for _, slot := range x.Slots {
-		if slot.State == uint32(orrery.StateBackoff) {
-			slot.State, slot.Outcome = uint32(orrery.StateClosed), uint32(outcome)
+// closeWaiting ends the slots that wait for their turn or their next attempt.
+func (c *transaction) closeWaiting(x *execution, outcome orrery.Outcome) {
+	for i, slot := range c.slots(x) {
+		if slot.State == uint32(orrery.StateBackoff) || slot.State == uint32(orrery.StateQueued) {
+			c.closeSlot(x, i, outcome)
 		}
 	}
 }
@@ -414,7 +459,7 @@ func (c *transaction) neverStarted(item *orrerypb.LostItem) bool {
 
 // withdraw takes back the newest attempt of a slot.
 func (c *transaction) withdraw(x *execution, i int, reason string) {
-	slot := x.Slots[i]
+	slot := c.slot(x, i)
 	last := len(slot.Attempts) - 1
 	a := slot.Attempts[last]
 	a.Reason = reason
@@ -424,22 +469,25 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 	if former := lastAttempt(slot); former != nil {
 		slot.Member, slot.Fence = former.Member, former.Fence
 	}
+	slot.State = uint32(orrery.StateBackoff)
+	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, 0, c.s.term
+	c.saveSlot(x, i)
 	since := c.lacksMemberSince(x)
-	if !hasStarted(x) {
+	if !hasStarted(x.ExecutionRecord) {
 		if x.StartedNs = 0; !x.Watch.GetSlow() { // a report stands until the execution ends
 			x.Watch = nil
 		}
 	}
-	slot.State = uint32(orrery.StateBackoff)
-	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, 0, c.s.term
 	switch {
+	case x.Progress != nil:
+		c.afterWithdrawal(x, i)
 	case x.Cancelling != "":
-		closeBackoffs(x, stoppedOutcome(x.Cancelling))
+		c.closeWaiting(x, stoppedOutcome(x.Cancelling))
 		c.closeIfDone(x)
 	case c.job(x.Uid).Deleted:
 		c.save(x)
 		c.abandon(x)
-	case !hasStarted(x) && orrery.CauseKind(x.Cause) != orrery.CauseBoot && len(x.Members) == 0:
+	case !hasStarted(x.ExecutionRecord) && orrery.CauseKind(x.Cause) != orrery.CauseBoot && len(x.Members) == 0:
 		c.requeue(x, since)
 	default:
 		c.save(x)
@@ -447,8 +495,8 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 }
 
 // hasStarted reports whether any attempt of an execution may have started.
-func hasStarted(x *execution) bool {
-	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
+func hasStarted(x *orrerypb.ExecutionRecord) bool {
+	return x.Progress.GetStarted() > 0 || slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
 }
 
 // lacksMemberSince returns from when an execution whose first attempts are withdrawn has been without a member. Its
@@ -541,7 +589,7 @@ func (c *transaction) strand(x *execution, slots []*orrerypb.SlotAssignment, pau
 
 // isStranded reports whether the members of all remaining slots of an open execution are absent.
 func isStranded(x *execution) bool {
-	return len(x.Slots) > 0 && x.Reason == string(orrery.ReasonUnplaced)
+	return hasSlots(x.ExecutionRecord) && x.Reason == string(orrery.ReasonUnplaced)
 }
 
 // namesOpenSlots reports whether an assignment without members names exactly the open slots of an
@@ -588,16 +636,16 @@ func waitsSince(x *orrerypb.ExecutionRecord) (latest int64) {
 // giveUp ends the slots that wait for their next attempt, each with the outcome of its last
 // one.
 func (c *transaction) giveUp(x *execution) {
-	for _, slot := range x.Slots {
-		if slot.State != uint32(orrery.StateBackoff) {
-			continue
-		}
-		slot.State, slot.Outcome = uint32(orrery.StateClosed), uint32(orrery.OutcomeLost)
-		if last := lastAttempt(slot); last != nil {
-			slot.Outcome = last.Outcome
+	for i, slot := range x.Slots {
+		if slot.State == uint32(orrery.StateBackoff) {
+			c.giveUpSlot(x, i)
 		}
 	}
 	c.closeIfDone(x)
+}
+
+func (c *transaction) giveUpSlot(x *execution, i int) {
+	c.closeSlot(x, i, cmp.Or(orrery.Outcome(lastAttempt(c.slot(x, i)).GetOutcome()), orrery.OutcomeLost))
 }
 
 // endStranded ends stranded executions if they would block a new one.

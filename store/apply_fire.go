@@ -56,6 +56,9 @@ func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBe
 		if len(settle.Fires) > 0 && c.meta.Paused {
 			return outdated("job %q: the scheduler was paused while the write was computed", j.Name)
 		}
+		if c.raisedTo(versionResumed) && settle.SkippedReason == string(orrery.ReasonPaused) && settle.SkippedPause == "" && !c.meta.Paused {
+			return outdated("job %q: the scheduler was resumed while the write was computed", j.Name)
+		}
 		head, decided = settle.NextNs, max(decided, lastOf(settle))
 	}
 	switch {

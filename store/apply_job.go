@@ -129,8 +129,6 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	}
 	c.setEdges(j, former)
 	c.t.put(defKey(j.Uid, j.Version), encode(record))
-	c.s.versions.put(j.def)
-	delete(c.s.jobIndex.searchable, j.Uid)
 	c.saveJob(j)
 	c.renewCheck(j)
 	if former != nil {
@@ -214,12 +212,12 @@ func (c *transaction) remove(j *job, reason orrery.Reason) {
 // an attempt is running.
 func (c *transaction) abandon(x *execution) {
 	switch {
-	case len(x.Slots) == 0:
+	case !hasSlots(x.ExecutionRecord):
 		c.close(x, orrery.OutcomeCancelled, orrery.ReasonDeleted)
 	case x.Elsewhere: // no ping can reach it any more
 		c.stopAttempts(x, orrery.ReasonDeleted)
 	default:
-		closeBackoffs(x, orrery.OutcomeCancelled)
+		c.closeWaiting(x, orrery.OutcomeCancelled)
 		c.closeIfDone(x)
 	}
 }

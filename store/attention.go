@@ -42,7 +42,7 @@ func (q query) attention(req *orrerypb.AttentionRequest, r *orrerypb.Response) e
 	}
 	each := func(jobs *btree.Set[uint64], inspect func(uid uint64)) {
 		for _, uid := range related {
-			if jobs.Contains(uid) {
+			if q.t.spend(workOfVisit); jobs.Contains(uid) {
 				inspect(uid)
 			}
 		}
@@ -50,6 +50,7 @@ func (q query) attention(req *orrerypb.AttentionRequest, r *orrerypb.Response) e
 			if r.Cut = len(in.found) >= maxConcerns; r.Cut || related != nil {
 				return false
 			}
+			q.t.spend(workOfVisit)
 			inspect(uid)
 			return true
 		})

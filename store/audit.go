@@ -52,6 +52,7 @@ const (
 	ActionDeleteScope      = "delete_scope"
 	ActionCreateToken      = "create_token"
 	ActionRevokeToken      = "revoke_token"
+	ActionAdmitWorker      = "admit_worker"
 	ActionLogIn            = "log_in"
 	ActionEndLogin         = "end_login"
 	ActionBookJob          = "book_job"
@@ -74,6 +75,7 @@ const (
 	ActionTakeSnapshot       = "take_snapshot"
 	ActionSaveRecording      = "save_recording"
 	ActionRestoreSnapshot    = "restore_snapshot"
+	ActionCloseLink          = "close_link" // of a remote worker that broke the protocol
 	ActionTestJob            = "test_job"
 )
 
@@ -224,7 +226,7 @@ func PauseAction(paused, writes bool) string {
 	return ifElse(paused, ActionPauseSchedule, ActionResumeSchedule)
 }
 
-func ifElse(first bool, yes, no string) string {
+func ifElse[T any](first bool, yes, no T) T {
 	if first {
 		return yes
 	}
@@ -251,8 +253,6 @@ var (
 // lazyAudit is a stored row that a query examines.
 type lazyAudit struct{ record string }
 
-func (*lazyAudit) forget() {} // the store holds the record anyway
-
 func (r *lazyAudit) text(at ...protowire.Number) string {
 	text := r.record
 	for _, field := range at {
@@ -267,6 +267,7 @@ func (q query) audit(req *orrerypb.ListAuditRequest, r *orrerypb.Response) (err 
 		return orrery.Invalidf("list: from %d is after to %d", req.FromNs, req.ToNs)
 	}
 	l := list[*lazyAudit]{
+		t:     q.t,
 		each:  func(descending bool, fn func(*lazyAudit) bool) { q.eachAudit(req, descending, fn) },
 		total: q.s.kv.count(auditSpace), descending: !req.Ascending, page: page{req.Start, req.Limit},
 		show: func(row *lazyAudit) {

@@ -324,7 +324,7 @@ func (c *transaction) cancelWithin(b *orrerypb.BackfillRecord, within reach, run
 		c.emit(&orrerypb.Event{Kind: EventBackfillCancelled, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Scope: c.scopeOf(b.Jobs[0].Uid), Backfill: b.Id})
 	}
 	c.stopBackfill(b, func(x *execution) {
-		if (running || len(x.Slots) == 0) && within.has(x.Scope) && !c.s.knobs["cancel-strands-backfill"] && c.stopAttempts(x, orrery.ReasonUser) {
+		if (running || !hasSlots(x.ExecutionRecord)) && within.has(x.Scope) && !c.s.knobs["cancel-strands-backfill"] && c.stopAttempts(x, orrery.ReasonUser) {
 			answer.Changed = true
 			c.touch(x)
 		}
@@ -348,7 +348,7 @@ func (c *transaction) cancelledWithBackfill(x *execution) bool {
 // droppedWithBackfill reports whether an execution was cancelled with its backfill before it started. That is no outcome
 // of its job or its date.
 func (c *transaction) droppedWithBackfill(x *execution) bool {
-	return c.raisedTo(versionGate) && len(x.Slots) == 0 && c.cancelledWithBackfill(x)
+	return c.raisedTo(versionGate) && !hasSlots(x.ExecutionRecord) && c.cancelledWithBackfill(x)
 }
 
 // backfills lists backfills, newest first.

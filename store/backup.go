@@ -29,7 +29,7 @@ type Raised struct {
 	Pauses Pauses
 
 	// Work is what has already run in the replaced state, which does not run again, and its named
-	// pauses, scopes, tokens and archive, which are kept.
+	// pauses, scopes, tokens, remote workers and archive, which are kept.
 	Work Work
 
 	// SkipMissed also drops work that may have run elsewhere: all due times up to Floor, and the
@@ -37,14 +37,20 @@ type Raised struct {
 	SkipMissed bool
 }
 
+// replacesEmpty reports whether the replaced state never had a job or a token, and has no scope.
+func (as Raised) replacesEmpty() bool {
+	return as.Above.UID == 0 && as.Work.lastToken == 0 && !as.Work.catalog.Scoped()
+}
+
 // Pauses says what is paused.
 type Pauses struct{ Schedule, Writes bool }
 
 // Restoration describes the effects of a restore, besides replacing the state.
 type Restoration struct {
-	Pauses Pauses   // afterwards
-	Missed []Missed // by job name
-	Tokens []string // of the backup that are valid again, as scope/name; only if the cluster was empty
+	Pauses  Pauses   // afterwards
+	Missed  []Missed // by job name
+	Tokens  []string // of the backup that are valid again, as scope/name; only if the cluster was empty
+	Workers []string // likewise, the remote workers whose keys are valid again
 }
 
 // Replaced is what [Raise] needs to know about the state that a backup replaces.
@@ -146,11 +152,11 @@ func (s *State) Adapt(as Raised) Restoration {
 	own := m.Archive
 	m.Archive = nil // what the restore cancels may have ended otherwise, and be archived so
 	s.keepAudit(as.Audit)
-	tokens := s.keepAccess(as)
+	tokens, workers := s.keepAccess(as), s.keepWorkers(as)
 	s.kv.update(s.trimAudit) // by the scopes that were kept
 	missed := s.settleMissed(as)
 	s.keepArchive(own, as.Work.archive)
-	return Restoration{Pauses: pausesOf(s.meta), Missed: missed, Tokens: tokens}
+	return Restoration{Pauses: pausesOf(s.meta), Missed: missed, Tokens: tokens, Workers: workers}
 }
 
 // keepAudit merges the audit log of another state. Rows that both have are kept once; a row

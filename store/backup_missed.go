@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -36,6 +35,7 @@ type Work struct {
 	catalog    *Catalog              // for its pauses and scopes
 	tokens     []*orrerypb.TokenRecord
 	lastToken  uint64
+	workers    []*orrerypb.WorkerRecord
 	archive    keptArchive
 }
 
@@ -46,9 +46,9 @@ type progress struct {
 	closed  bool
 }
 
-func progressOf(x *orrerypb.ExecutionRecord) progress {
+func progressOf(x *orrerypb.ExecutionRecord, slots []*orrerypb.SlotRecord) progress {
 	p := progress{created: x.CreatedNs, closed: x.Outcome != uint32(orrery.OutcomeNone)}
-	for _, slot := range x.Slots {
+	for _, slot := range slots {
 		p.steps += 2 * uint64(slot.N)
 		if slot.State != uint32(orrery.StateRunning) {
 			p.steps++
@@ -64,7 +64,7 @@ func (s *State) work() Work {
 		t.scan(execSpace, "", func(_, value string) bool {
 			x := new(orrerypb.ExecutionRecord)
 			decode(value, x)
-			w.executions[x.Id] = progressOf(x)
+			w.executions[x.Id] = progressOf(x, whole(t, x).Slots)
 			if len(x.Slots) > 0 && orrery.CauseKind(x.Cause) != orrery.CauseBackfill {
 				w.lastRun[x.JobName] = max(w.lastRun[x.JobName], x.DueNs)
 			}
@@ -78,6 +78,7 @@ func (s *State) work() Work {
 		w.bookings, w.archive = startedBookings(t), s.keptArchive(t)
 		w.addFormerNames(t)
 		w.tokens, w.lastToken = findTokens(t, func(string) bool { return true }), s.meta.LastToken
+		w.workers = findWorkers(t, "")
 		t.scan(bootSpace, "", func(key, value string) bool {
 			w.starts[key] = value
 			return true
@@ -88,8 +89,8 @@ func (s *State) work() Work {
 
 // continues reports whether an open execution of the backup is at the same point in the replaced
 // state, so that no attempt can be repeated.
-func (w Work) continues(x *execution) bool {
-	return w.executions[x.Id] == progressOf(x.ExecutionRecord)
+func (w Work) continues(x *execution, slots []*orrerypb.SlotRecord) bool {
+	return w.executions[x.Id] == progressOf(x.ExecutionRecord, slots)
 }
 
 // passed reports whether the replaced state has run an open execution of the backup further.
@@ -112,36 +113,64 @@ func (s *State) settleMissed(as Raised) []Missed {
 		c.releaseAll() // the replaced state may have run the due times that pauses hold
 		c.flush()
 	})
-	heads, _ := s.Due(as.Floor, math.MaxInt)
-	config, missed := s.Config(), map[string]*Missed{}
-	s.kv.update(func(t *tx) {
-		c := backupTransaction{newTransaction(s, t), as, missed}
-		c.at = as.Floor.UnixNano()
-		notified, owed := c.meta.LastNotification, c.outbox()
+	overdue, missed, notified := s.overdue(as.Floor), map[string]*Missed{}, s.meta.LastNotification
+	step := func(do func(c backupTransaction)) {
+		s.kv.update(func(t *tx) {
+			c := backupTransaction{newTransaction(s, t), as, missed}
+			c.at = as.Floor.UnixNano()
+			do(c)
+			c.flush()
+		})
+	}
+	step(func(c backupTransaction) {
+		owed := c.outbox()
 		c.settleOpen()
 		c.settleOutbox(owed)
 		c.settleBookings()
 		c.keepPauses()
 		c.keepEarly(as.Work.early)
-		for _, due := range heads {
-			c.settleDue(due, config)
-		}
+	})
+	for uids := range slices.Chunk(overdue, settleBatch) {
+		step(func(c backupTransaction) {
+			for _, uid := range uids {
+				c.settleDue(uid)
+			}
+		})
+	}
+	step(func(c backupTransaction) {
 		c.reviewAllHolds()
 		for id := notified + 1; id <= c.meta.LastNotification; id++ {
 			c.forgetNotification(id)
 		}
 		if c.raisedTo(versionBoot) { // @reboot jobs have run for these starts
 			for _, key := range slices.Sorted(maps.Keys(as.Work.starts)) {
-				t.put(key, as.Work.starts[key])
+				c.t.put(key, as.Work.starts[key])
 			}
 		}
-		c.flush()
 	})
 	list := make([]Missed, 0, len(missed))
 	for _, name := range slices.Sorted(maps.Keys(missed)) {
 		list = append(list, *missed[name])
 	}
 	return list
+}
+
+// settleBatch is how many overdue jobs one transaction settles. It holds them decoded, in some kilobytes each, and in
+// yesterday's backup all jobs are overdue.
+const settleBatch = 1000
+
+// overdue returns the uids of the jobs that are due by a time, earliest first.
+func (s *State) overdue(now time.Time) (uids []uint64) {
+	s.kv.view(func(t *tx) {
+		t.scan(dueSpace, "", func(key, _ string) bool {
+			if timeOf(dueSpace, key) > now.UnixNano() {
+				return false
+			}
+			uids = append(uids, lastNumber(key))
+			return true
+		})
+	})
+	return uids
 }
 
 func (c backupTransaction) of(job string) *Missed {
@@ -180,7 +209,7 @@ func (c *transaction) restoreNamed(record *orrerypb.NamedRecord) {
 func (c backupTransaction) settleOpen() {
 	for _, id := range allIDs(c.t, openSpace) {
 		x := c.execution(id)
-		if x == nil || x.closed() || c.as.Work.continues(x) {
+		if x == nil || x.closed() || c.as.Work.continues(x, c.slots(x)) {
 			continue
 		}
 		m := c.of(x.JobName)
@@ -191,7 +220,7 @@ func (c backupTransaction) settleOpen() {
 			}
 		}
 		c.stopAttempts(x, orrery.ReasonRestored)
-		for i, slot := range x.Slots {
+		for i, slot := range c.slots(x) {
 			if slot.State == uint32(orrery.StateRunning) {
 				a := lastAttempt(slot)
 				a.EndedNs, a.Outcome, a.Reason = c.at, uint32(orrery.OutcomeLost), string(orrery.ReasonRestored)
@@ -235,19 +264,20 @@ func (c backupTransaction) settleOutbox(owed map[string]*orrerypb.OutboxKey) {
 }
 
 // settleDue skips due times of a job that have passed.
-func (c backupTransaction) settleDue(due DueJob, config orrery.ClusterConfig) {
-	j, now := c.job(due.Record.Uid), c.as.Floor
-	if due.Schedule == nil || j == nil || dueOf(j.JobState) == 0 {
+func (c backupTransaction) settleDue(uid uint64) {
+	j, now := c.job(uid), c.as.Floor
+	if j == nil || dueOf(j.JobState) == 0 {
 		return
 	}
-	schedule, head := c.s.catalog.Timeline(due.Definition, j.JobState)
-	if due.Head = head; head.IsZero() || head.After(now) {
+	def := c.s.withSchedule(c.t, uid, j.Version)
+	schedule, head := c.s.catalog.Timeline(def, j.JobState)
+	if schedule == nil || head.IsZero() || head.After(now) {
 		return
 	}
-	policy := due.Job.MisfirePolicy(config)
-	all := orrery.Settle(schedule, due.Head, now, orrery.ReasonRestored)
-	ran := orrery.Settle(schedule, due.Head, wire.Time(min(c.as.Work.lastRun[j.Name], c.at)), orrery.ReasonRestored)
-	if OnlyDue(schedule).Equal(due.Head) && now.Sub(due.Head) >= schedule.Misfire(policy).After {
+	policy := def.Job.MisfirePolicy(c.s.Config())
+	all := orrery.Settle(schedule, head, now, orrery.ReasonRestored)
+	ran := orrery.Settle(schedule, head, wire.Time(min(c.as.Work.lastRun[j.Name], c.at)), orrery.ReasonRestored)
+	if OnlyDue(schedule).Equal(head) && now.Sub(head) >= schedule.Misfire(policy).After {
 		ran = all // it may have run, and must never run twice
 		if !c.as.SkipMissed {
 			ran.Skipped.Reason = orrery.ReasonMisfire

@@ -196,6 +196,21 @@ func ahead(s *State) (work []string) {
 	return work
 }
 
+func TestRestoreSettlesMoreJobsThanOneTransactionHolds(t *testing.T) {
+	s := newScript()
+	defer s.state.Close()
+	s.do(t, fmt.Sprint("raise-version ", Version))
+	s.within(func(c *transaction) {
+		for i := range settleBatch + 1 {
+			c.putJob(&orrerypb.PutJob{Job: &orrerypb.Job{Name: fmt.Sprint("j", i), Schedule: "0 0 * * * *", Executor: "shell"}, NextNs: ns(time.Hour)})
+		}
+	})
+	got, r := restored(t, written(s.state, pieceWritten), newState(t), true)
+	if work := ahead(got); len(r.Missed) != settleBatch+1 || work != nil {
+		t.Errorf("%d jobs have missed work, and %q would run", len(r.Missed), work)
+	}
+}
+
 func TestRestoreDropsWorkThatMayHaveRun(t *testing.T) {
 	for name, test := range map[string]struct {
 		since []string // what the same cluster did after the backup; nil: it is a new one

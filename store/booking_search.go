@@ -7,8 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// keysSearched is how many keys a search examines. A search box asks with each keystroke, and no entry is applied
-// meanwhile.
+// keysSearched is how many keys a search examines. A search box asks with each keystroke.
 const keysSearched = 100_000
 
 // searchBookings answers with the bookings of all visible jobs whose key is the text, followed by those that contain

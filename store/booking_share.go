@@ -28,11 +28,13 @@ func bookingTable(belongs func(value string) bool) *table {
 // waitingFill returns the number and the bytes of the bookings that wait. The index of jobs must be current.
 func (s *State) waitingFill(t *tx, scope string) (rows, bytes fill) {
 	rows.limit, bytes.limit = int64(s.maxBookings), bookingBytesKept
-	for uid, a := range t.ledger(waitingTable).accounts {
-		if rows.all, bytes.all = rows.all+a.rows, bytes.all+a.size; s.jobIndex.scopes[parseNumber(uid)] == scope {
+	accounts := t.ledger(waitingTable).accounts
+	for uid, a := range accounts {
+		if rows.all, bytes.all = rows.all+a.rows, bytes.all+a.size; s.jobIndex.scopeOf(parseNumber(uid)) == scope {
 			rows.own, bytes.own = rows.own+a.rows, bytes.own+a.size
 		}
 	}
+	t.spend(workOfVisit * len(accounts))
 	return rows, bytes
 }
 
@@ -67,7 +69,7 @@ func (c *transaction) mostDone() (uid uint64, some bool) {
 		if byBytes {
 			n = a.size
 		}
-		name := c.s.teamOf(c.s.jobIndex.scopes[job])
+		name := c.s.teamOf(c.s.jobIndex.scopeOf(job))
 		t := teams[name]
 		if t.all += n; n > t.most || n == t.most && job > t.job {
 			t.most, t.job = n, job

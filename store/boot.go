@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -121,18 +122,9 @@ func (s *State) NewStarts(starts map[string]string) (news map[string]bool, jobs 
 
 // onBoot returns the enabled jobs whose schedule contains @reboot, by name.
 func (s *State) onBoot(t *tx) (jobs []*Definition) {
-	t.scan(nameSpace, "", func(_, value string) bool {
-		uid := parseNumber(value)
-		state, _ := t.get(jobKey(uid))
-		if peekNumber(state, stateDisabled) != 0 || peekNumber(state, stateOver) != 0 {
-			return true
-		}
-		version := peekNumber(state, stateVersion)
-		record, _ := t.get(defKey(uid, version))
-		if strings.Contains(peekBytes(peekBytes(record, recordJob), jobSchedule), onBootText) {
-			jobs = append(jobs, s.withSchedule(t, uid, version))
-		}
-		return true
-	})
+	for _, uid := range s.jobIndex.onBoot.Keys() {
+		jobs = append(jobs, s.withSchedule(t, uid, peekNumber(s.jobIndex.rows.get(uid).state, stateVersion)))
+	}
+	slices.SortFunc(jobs, func(a, b *Definition) int { return strings.Compare(a.Job.Name, b.Job.Name) })
 	return jobs
 }

@@ -71,6 +71,10 @@ const (
 	EventAttemptLost     = "attempt_lost"     // reason
 	EventBackoffSet      = "backoff_set"      // for_ns, of the attempt that ended
 
+	EventSlotDue      = "slot_due"      // the turn of an item or member has come: attempt, with the number 0
+	EventSlotsHeld    = "slots_held"    // no further item or member starts: reason, name of the pause; without a reason, they do again
+	EventSlotsStopped = "slots_stopped" // stop_after has ended those that had not started
+
 	EventAttemptWithdrawn = "attempt_withdrawn" // it never started, and its slot is placed again: reason
 	EventAttemptOrphaned  = "attempt_orphaned"  // another machine has its member's name, and it may still run
 	EventAttemptFound     = "attempt_found"     // its own machine has the name again
@@ -92,6 +96,8 @@ const (
 	EventSecretSet        = "secret_set"        // or replaced
 	EventSecretRemoved    = "secret_removed"    //
 	EventTokensRevoked    = "tokens_revoked"    // or logins: count
+	EventWorkerAdmitted   = "worker_admitted"   // member, admission
+	EventWorkerRemoved    = "worker_removed"    // likewise
 
 	EventCommandPanicked = "command_panicked" // a bug: the command had no effect. reason, and its job or execution
 )
@@ -123,14 +129,20 @@ func (c *transaction) emitCreated(x *execution) {
 	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, DueNs: x.DueNs, Date: x.Date, Parent: x.Parent, Root: x.Root, Repairs: x.Repairs, Name: x.Booking})
 }
 
+// emitReady begins the wait of a saved execution for members.
 func (c *transaction) emitReady(x *execution) {
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: x.usesResources()})
+	if c.raisedTo(versionReadyStamp) {
+		x.ReadyNs = c.at
+	}
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: x.usesResources(), Call: x.isCall()})
 }
+
+func (x *execution) isCall() bool { return x.def != nil && orrery.IsCall(x.def.Job.Executor) }
 
 // emitAttempt adds an event about the current or an earlier attempt of a slot.
 func (c *transaction) emitAttempt(x *execution, slot int, a *orrerypb.AttemptRecord, e *orrerypb.Event) {
 	e.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(slot), N: a.N, Fence: a.Fence}
-	e.Member, e.Outcome, e.Reason = a.Member, a.Outcome, a.Reason
+	e.Member, e.Admission, e.Outcome, e.Reason = a.Member, a.Admission, a.Outcome, a.Reason
 	c.emitExecution(x, e)
 }
 

@@ -401,6 +401,9 @@ func (q query) progress(def *Definition, j *orrerypb.JobState, due time.Time, da
 			continue
 		}
 		var start int64
+		if x.Progress != nil {
+			start = x.StartedNs
+		}
 		for _, slot := range x.Slots {
 			if slot.State == uint32(orrery.StateRunning) {
 				start = max(start, lastAttempt(slot).AssignedNs)

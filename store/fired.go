@@ -115,10 +115,10 @@ func (c *transaction) knowFired(j *job) {
 	if j.LastDecidedNs == 0 {
 		return
 	}
-	first := min(j.def.Record.CreatedNs, j.LastDecidedNs) - int64(c.s.Config().MisfireAfter)
+	first := min(j.def.Record.CreatedNs, j.LastDecidedNs) // only a single due time can be before its job
 	fired := firedSpans{newSpan(first, j.LastDecidedNs, everyTime)}
 	for _, id := range allIDs(c.t, skipPrefix(j.Uid)) {
-		if x := c.execution(id); hasDueTime(x) && !x.Early && !hasStarted(x) {
+		if x := c.execution(id); hasDueTime(x) && !x.Early && !hasStarted(x.ExecutionRecord) {
 			fired = fired.without(c.at, x.DueNs, max(x.DueNs, x.SkippedToNs))
 		}
 	}
@@ -163,7 +163,7 @@ func (c *transaction) addFired(j *job, previous, due int64) {
 
 // unfire takes back the record of a due time whose execution was skipped without an attempt.
 func (c *transaction) unfire(j *job, x *execution) {
-	if !hasDueTime(x) || x.SkippedToNs != 0 || x.Early || hasStarted(x) || !HasFired(j.JobState, x.DueNs) {
+	if !hasDueTime(x) || x.SkippedToNs != 0 || x.Early || hasStarted(x.ExecutionRecord) || !HasFired(j.JobState, x.DueNs) {
 		return
 	}
 	j.Fired = firedSpans(j.Fired).without(c.at, x.DueNs, x.DueNs)

@@ -111,12 +111,13 @@ func (c *transaction) followEdit(j *job) {
 // It keeps its due time, its date and its values.
 func (c *transaction) update(j *job, x *execution) bool {
 	former := x.JobVersion
-	if former == j.Version || len(x.Slots) > 0 || x.Elsewhere || j.def.Job.Elsewhere() || c.s.knobs["keep-old-version"] {
+	if former == j.Version || hasSlots(x.ExecutionRecord) || x.Elsewhere || j.def.Job.Elsewhere() || c.s.knobs["keep-old-version"] {
 		return false
 	}
 	c.leaveLine(x)
 	x.def, x.JobVersion, x.Scope, x.Inherited = j.def, j.Version, j.Scope, c.inherit(j, x.Inherited)
 	x.Parents, x.UnderQuota = c.receive(j, x.Parents), c.isUnderQuota(x)
+	followEach(x)
 	if x.Revision++; x.Backfill == 0 {
 		x.Rank = rankOf(j.def.Job.Priority)
 	}
@@ -132,15 +133,18 @@ func (c *transaction) force(command *orrerypb.Release) *orrerypb.Answer {
 	if x == nil {
 		return refusal(noExecution(command.Execution))
 	}
-	if wait := gate.WaitOf(x.ExecutionRecord); wait != gate.ForJobs && !wait.Held() {
+	if wait := gate.WaitOf(x.ExecutionRecord); wait != gate.ForJobs && !wait.Held() && !turnsHeld(x.ExecutionRecord) {
 		return refuse(orrery.Conflict, "execution %d does not wait for other jobs, a pause or its job to be enabled; only those waits can be released", x.Id)
 	}
 	j := c.job(x.Uid)
 	x.Forced = true
 	c.emitExecution(x, &orrerypb.Event{Kind: EventForced})
-	if awaitsJobs(x.ExecutionRecord) {
+	switch {
+	case awaitsJobs(x.ExecutionRecord):
 		c.endWait(j, x)
-	} else {
+	case turnsHeld(x.ExecutionRecord):
+		c.holdTurns(j, x)
+	default:
 		c.endHold(j, x)
 	}
 	return createdExecution(j, x)

@@ -21,7 +21,9 @@ func (c *transaction) handOver(x *execution) (h *orrerypb.HandOver) {
 	}
 	for _, uid := range dependentIDs(c.t, x.JobName) {
 		h = cmp.Or(h, &orrerypb.HandOver{})
-		if child := c.job(uid); c.getsSecretsOf(child, x.Scope) {
+		child := c.job(uid)
+		h.List = h.List || orrery.TakesList(child.def.Job, x.JobName) && !x.fansOut() && !runsOnSeveral(x.def, x.ExecutionRecord)
+		if c.getsSecretsOf(child, x.Scope) {
 			h.Secret = append(h.Secret, child.def.Job.SecretResults(x.JobName)...)
 		}
 	}
@@ -79,7 +81,9 @@ func (c *transaction) asParent(x *execution, handed *orrerypb.Handed) *orrerypb.
 	for _, slot := range x.Slots { // the first that is not 0
 		p.ExitCode = cmp.Or(p.ExitCode, lastAttempt(slot).GetResult().GetExitCode())
 	}
-	p.Results, p.LeftOut = ResultsOf(x.ExecutionRecord)
+	if p.Results, p.LeftOut = ResultsOf(x.ExecutionRecord); x.Progress.GetItems() {
+		p.ItemsLeftOut = uint32(len(p.LeftOut))
+	}
 	if c.raisedTo(versionHandOver) {
 		p.Stdout, p.Cut = handed.Stdout, handed.Cut
 		if sealed := sealedResults(x.ExecutionRecord, p.LeftOut); len(sealed) > 0 {
@@ -97,7 +101,7 @@ func sealedResults(x *orrerypb.ExecutionRecord, leftOut []string) map[string][]b
 	case !x.ByMember:
 		return first(x.Slots).GetHanded().GetSealed()
 	}
-	all, byMember := map[string][]byte{}, resultsByMember(x)
+	all, byMember := map[string][]byte{}, resultsByKey(x)
 	for _, member := range slices.Sorted(maps.Keys(byMember)) {
 		if own := byMember[member]; !slices.Contains(leftOut, member) {
 			for path, sealed := range own.Sealed {

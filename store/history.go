@@ -12,6 +12,13 @@ import (
 // closeIfDone closes an execution if all its slots have ended, and saves it otherwise. The outcome
 // is the first that applies: cancelled, failed, lost, succeeded.
 func (c *transaction) closeIfDone(x *execution) {
+	if c.giveTurns(x); x.Progress != nil {
+		if turnsLeft(x.Progress) {
+			c.save(x)
+			return
+		}
+		c.gather(x)
+	}
 	worst := x.Slots[0]
 	for _, slot := range x.Slots {
 		if slot.State != uint32(orrery.StateClosed) {
@@ -65,9 +72,13 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	j := c.job(x.Uid)
 	c.setSkipsApart(j)
 	x.Outcome, x.Reason = uint32(outcome), string(reason)
-	x.ClosedNs, x.ClosedIndex, x.Ready = c.at, c.s.index, false
+	x.ClosedNs, x.ClosedIndex, x.Ready, x.ReadyNs = c.at, c.s.index, false, 0
 	if c.raisedTo(versionTook) {
 		x.TookNs = took(x.ExecutionRecord)
+	}
+	if x.Progress.GetStarted() > 0 && x.Repairs == 0 { // slow alerts and finish_by are about the whole run
+		c.keepSpan(x, outcome, &orrerypb.Result{StartedNs: c.at - x.TookNs, FinishedNs: c.at})
+		c.keepUsualItems(j, x)
 	}
 	if outcome == orrery.OutcomeSkipped {
 		c.unfire(j, x)
@@ -108,8 +119,12 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 }
 
 // took returns the run time of a closed execution: that of its longest slot, or 0 if none ran. An attempt counts
-// by its member's monotonic clock, and earlier ones with their back-offs by the leaders' stamps.
+// by its member's monotonic clock, and earlier ones with their back-offs by the leaders' stamps. So does a
+// run whose slots take turns.
 func took(x *orrerypb.ExecutionRecord) (longest int64) {
+	if x.Progress.GetStarted() > 0 {
+		return max(0, x.ClosedNs-x.StartedNs)
+	}
 	for _, slot := range x.Slots {
 		if last := lastAttempt(slot); last != nil {
 			ran := last.EndedNs - last.AssignedNs

@@ -138,11 +138,13 @@ func (q query) cutOf(name string) *orrerypb.HistoryCut {
 		return q.s.meta.Cut
 	}
 	all, one := q.s.meta.UnownedCut, new(orrerypb.HistoryCut)
-	for uid, scope := range q.s.jobIndex.scopes {
-		if q.sees(scope) {
-			decode(peekBytes((&lazyJob{q: q, uid: uid}).stored(), stateCut), one)
+	q.visibleJobs(q.jobsByUID)(false, func(j *lazyJob) bool {
+		if cut := peekBytes(j.state, stateCut); cut != "" {
+			q.t.spend(workOfLookup)
+			decode(cut, one)
 			all = laterCut(all, one)
 		}
-	}
+		return true
+	})
 	return all
 }

@@ -186,6 +186,6 @@ func BenchmarkRankingAHistoryOf100000(b *testing.B) {
 		}
 	})
 	for b.Loop() {
-		s.state.kv.view(func(t *tx) { newLedger(t, routineTable).longest(func(string) bool { return true }) })
+		s.state.kv.view(func(t *tx) { freshLedger(t, routineTable).longest(func(string) bool { return true }) })
 	}
 }

@@ -142,7 +142,9 @@ func (c *transaction) reviewHolds(j *job) {
 	var free []*execution
 	for _, id := range openIDs(c.t, j.Uid) {
 		x := c.execution(id)
-		if len(x.Slots) == 0 && !awaitsJobs(x.ExecutionRecord) && !c.holdRun(j, x) && isHeld(x.ExecutionRecord) {
+		if x.Progress != nil {
+			c.holdTurns(j, x)
+		} else if !hasSlots(x.ExecutionRecord) && !awaitsJobs(x.ExecutionRecord) && !c.holdRun(j, x) && isHeld(x.ExecutionRecord) {
 			free = append(free, x)
 		}
 	}

@@ -31,11 +31,11 @@ func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 		keys = append(keys, indexKey{key: awaitPrefix(x.Uid, x.Date) + number(x.Id)})
 	case waitsInLane(x):
 		keys = append(keys, indexKey{key: queueKey(x.Uid, laneOf(x), x.Id)})
-	case len(x.Slots) == 0 && UsesResources(x, def):
+	case !hasSlots(x) && UsesResources(x, def):
 		keys = append(keys, indexKey{key: inLineSpace + number(x.Id)})
-	case len(x.Slots) == 0:
+	case !hasSlots(x):
 		keys = append(keys, indexKey{key: readyKey(TurnOf(x.Rank, orrery.ExecutionID(x.Id)))})
-	case isRunning(x):
+	case isRunning(x), x.Progress.GetDue() > 0:
 		keys = append(keys, indexKey{key: assignedKey(x.Id)})
 		if hasOrphan(x) {
 			keys = append(keys, indexKey{key: orphanSpace + number(x.Id)})
@@ -63,24 +63,32 @@ func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition)
 	if awaitsJobs(x) {
 		limit = int64(def.Job.WaitLimit())
 	}
-	if limit > 0 && len(x.Slots) == 0 && x.Backfill == 0 {
-		keys = append(keys, timerIndexKey(x, TimerStartDeadline, 0, since, startWithin(x, limit)))
+	if limit > 0 && !hasSlots(x) && x.Backfill == 0 {
+		keys = append(keys, timerIndexKey(x, TimerStartDeadline, since, startWithin(x, limit)))
 	}
 	if x.ReleasedNs != 0 {
 		since = setAt{x.ReleasedNs, x.ReleasedTerm}
 	}
 	if limit := int64(def.Job.Deadline); limit > 0 && x.Cancelling == "" && !waitsAside(x) && !isExpected(x) {
-		keys = append(keys, timerIndexKey(x, TimerDeadline, 0, since, limit))
+		keys = append(keys, timerIndexKey(x, TimerDeadline, since, limit))
 	}
 	if w := x.Watch; w != nil && !w.Slow {
-		keys = append(keys, timerIndexKey(x, TimerSlow, 0, setAt{w.SetNs, w.Term}, w.ForNs))
+		keys = append(keys, timerIndexKey(x, TimerSlow, setAt{w.SetNs, w.Term}, w.ForNs))
 	}
 	for i, slot := range x.Slots {
-		if slot.State == uint32(orrery.StateBackoff) {
-			keys = append(keys, timerIndexKey(x, TimerBackoff, uint32(i), setAt{slot.BackoffSetNs, slot.BackoffTerm}, slot.BackoffForNs))
+		if timer := backoffTimer(x, i, slot); timer.key != "" {
+			keys = append(keys, timer)
 		}
 	}
 	return keys
+}
+
+// backoffTimer returns the timer of a slot, or the zero value. A slot whose turn has come needs none: the leader follows the events.
+func backoffTimer(x *orrerypb.ExecutionRecord, i int, slot *orrerypb.SlotRecord) indexKey {
+	if slot.State != uint32(orrery.StateBackoff) || slot.N == 0 && x.Progress != nil {
+		return indexKey{}
+	}
+	return timerOf(x.Id, TimerBackoff, uint32(i), slot.N, setAt{slot.BackoffSetNs, slot.BackoffTerm}, slot.BackoffForNs)
 }
 
 // startWithin returns the time from its creation within which an execution may start. The limit
@@ -103,16 +111,17 @@ type setAt struct {
 	term  uint64
 }
 
-// timerIndexKey is a timer that a leader set for a duration. The value contains that duration,
+// timerIndexKey is a timer of a whole execution.
+func timerIndexKey(x *orrerypb.ExecutionRecord, kind TimerKind, set setAt, span int64) indexKey {
+	return timerOf(x.Id, kind, 0, x.Revision, set, span)
+}
+
+// timerOf is a timer that a leader set for a duration. The value contains that duration,
 // since other leaders wait at most that long.
-func timerIndexKey(x *orrerypb.ExecutionRecord, kind TimerKind, slot uint32, set setAt, span int64) indexKey {
-	n := uint64(x.Revision)
-	if kind == TimerBackoff {
-		n = uint64(x.Slots[slot].N)
-	}
+func timerOf(id uint64, kind TimerKind, slot, n uint32, set setAt, span int64) indexKey {
 	return indexKey{
-		key:   timerKey(after(set.stamp, span), x.Id, kind, slot),
-		value: number(uint64(set.stamp)) + number(uint64(span)) + number(n) + number(set.term),
+		key:   timerKey(after(set.stamp, span), id, kind, slot),
+		value: number(uint64(set.stamp)) + number(uint64(span)) + number(uint64(n)) + number(set.term),
 	}
 }
 
@@ -139,7 +148,7 @@ func shareOf(x *orrerypb.ExecutionRecord) share {
 	if waitsInLane(x) {
 		s.waiting = 1
 	}
-	if x.Booking != "" && !slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 }) {
+	if x.Booking != "" && !hasStarted(x) {
 		s.bookedAhead = 1
 	}
 	switch laneOf(x) {
@@ -177,7 +186,7 @@ func stateOf(x *orrerypb.ExecutionRecord) orrery.State {
 	switch {
 	case x.Outcome != uint32(orrery.OutcomeNone):
 		return orrery.StateClosed
-	case len(x.Slots) == 0:
+	case !hasSlots(x):
 		return orrery.StateQueued
 	case x.Cancelling != "":
 		return orrery.StateCancelling
@@ -188,11 +197,12 @@ func stateOf(x *orrerypb.ExecutionRecord) orrery.State {
 }
 
 // waitsInLane reports whether an open execution waits in a lane.
-func waitsInLane(x *orrerypb.ExecutionRecord) bool { return len(x.Slots) == 0 && !x.Ready }
+func waitsInLane(x *orrerypb.ExecutionRecord) bool { return !hasSlots(x) && !x.Ready }
 
 // isRunning reports whether an open execution has a running attempt.
 func isRunning(x *orrerypb.ExecutionRecord) bool {
-	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.State == uint32(orrery.StateRunning) })
+	return x.Progress.GetRunning() > 0 ||
+		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.State == uint32(orrery.StateRunning) })
 }
 
 // waitsAside reports whether an open execution waits for other jobs, is held, or waits for its turn in a backfill.
@@ -236,7 +246,7 @@ func wakeOf(j *orrerypb.JobState) int64 {
 // enabled reports whether a job may have due times.
 func enabled(j *orrerypb.JobState) bool { return !j.Disabled && !j.Deleted && !j.Over }
 
-// parseTimer is the inverse of timerIndexKey.
+// parseTimer is the inverse of timerOf.
 func parseTimer(key, value string) Timer {
 	ids := key[len(timerSpace)+17:] // 16 digits and a slash each
 	return Timer{

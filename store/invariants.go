@@ -99,10 +99,12 @@ func (a *checker) read() {
 			a.jobs = append(a.jobs, readRecord(a, key, value, new(orrerypb.JobState), func(j *orrerypb.JobState) string { return jobKey(j.Uid) }))
 		case execSpace:
 			x := readRecord(a, key, value, new(orrerypb.ExecutionRecord), func(x *orrerypb.ExecutionRecord) string { return execKey(x.Id) })
-			a.executions = append(a.executions, x)
+			a.executions = append(a.executions, a.gather(x))
 			if x.Outcome != 0 {
 				a.historyBytes += int64(len(value))
 			}
+		case slotSpace, shelfSpace:
+			a.index[key] = ""
 		case outboxSpace:
 			a.rowRecords = append(a.rowRecords, readRecord(a, key, value, new(orrerypb.OutboxRow), func(r *orrerypb.OutboxRow) string { return outboxKey(r.Key.Parent, r.Key.Child) }))
 		case treeSpace:
@@ -132,6 +134,9 @@ func (a *checker) read() {
 			t := readRecord(a, key, value, new(orrerypb.TokenRecord), func(t *orrerypb.TokenRecord) string { return tokenKey(t.Id) })
 			a.must(t.Id <= a.s.meta.LastToken, "token %d: its id was never issued", t.Id)
 			a.want[hashKey(t.Hash)] = number(t.Id)
+		case workerSpace:
+			w := readRecord(a, key, value, new(orrerypb.WorkerRecord), func(w *orrerypb.WorkerRecord) string { return workerKey(w.Name) })
+			a.must(w.Admission <= a.s.meta.LastToken && KnowsWorkers(a.s.meta.Version), "worker %q: its admission was never issued, or the state has version %d", w.Name, a.s.meta.Version)
 		case namedSpace:
 			readRecord(a, key, value, new(orrerypb.NamedRecord), func(r *orrerypb.NamedRecord) string { return namedKey(refOf(r.Named.Kind, r.Named.Name), r.Version) })
 		case bookingSpace:
@@ -199,6 +204,46 @@ func (a *checker) checkExecution(x *orrerypb.ExecutionRecord) {
 		}
 	}
 	a.must(len(x.Slots) == 0 || open == (running > 0), "execution %d: %d of its slots are open, its outcome is %d", x.Id, running, x.Outcome)
+	if x.Progress != nil {
+		a.checkTurns(x, def)
+	}
+}
+
+// gather completes an execution whose slots have records of their own, and expects these.
+func (a *checker) gather(x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
+	a.must(slotsApart(x) == (x.Progress != nil && x.Outcome == 0), "execution %d has %d slots in its record", x.Id, len(x.Slots))
+	if !slotsApart(x) {
+		return x
+	}
+	if _, shelved := a.t.get(shelfKey(x.Id)); shelved {
+		a.want[shelfKey(x.Id)] = ""
+	}
+	for i, slot := range whole(a.t, x).Slots {
+		a.want[slotKey(x.Id, i)] = ""
+		x.Slots[i] = cmp.Or(slot, &orrerypb.SlotRecord{})
+	}
+	return x
+}
+
+// checkTurns checks the counts of an execution against its slots, and that exactly those have their turn that may.
+func (a *checker) checkTurns(x *orrerypb.ExecutionRecord, def *Definition) {
+	p, rest := x.Progress, proto.CloneOf(x.Progress)
+	for i, slot := range x.Slots {
+		countOf(slot).addTo(rest, -1)
+		a.must(slot.Item.GetIndex() < x.Total && (i == 0 || slot.Item.GetIndex() > x.Slots[i-1].Item.GetIndex()), "slot %d of execution %d has a wrong index", i, x.Id)
+		a.must(slot.State != uint32(orrery.StateQueued) || slot.N == 0 && i >= int(p.Next), "slot %d of execution %d will never get its turn", i, x.Id)
+	}
+	a.must(rest.Waiting|rest.Due|rest.Running|rest.Backoff|rest.Succeeded|rest.Failed|rest.Cancelled|rest.Unstarted|rest.Started|rest.Orphaned == 0,
+		"execution %d: its counts do not match its slots: %v", x.Id, p)
+	if x.Outcome != 0 {
+		return
+	}
+	inProgress, limit := p.Due+p.Running+p.Backoff, uint32(def.Job.Parallel.Of(int(x.Total)))
+	stopped := x.Cancelling != "" || def.Job.StopAfter > 0 && int(p.Failed) >= def.Job.StopAfter
+	a.must(inProgress <= limit, "execution %d has %d slots in progress, parallel allows %d", x.Id, inProgress, limit)
+	a.must(p.Waiting == 0 || p.Held != "" || inProgress == limit || p.Due >= maxDue, "execution %d: slots wait although it is their turn", x.Id)
+	a.must(p.Held == "" || p.Due == 0, "execution %d: slots are due although it is held", x.Id)
+	a.must(!stopped || p.Waiting+p.Due == 0, "execution %d: slots may still start although it was stopped", x.Id)
 }
 
 func (a *checker) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int, slot *orrerypb.SlotRecord) {
@@ -433,8 +478,10 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 func (a *checker) checkHolds(state *orrerypb.JobState, def *Definition) {
 	c, j := newTransaction(a.s, a.t), &job{JobState: state, def: def}
 	for _, id := range openIDs(a.t, j.Uid) {
-		if x := c.execution(id); len(x.Slots) == 0 && !awaitsJobs(x.ExecutionRecord) {
-			wait, pause := c.holdOf(j, x)
+		x := c.execution(id)
+		if wait, pause := c.holdOf(j, x); x.Progress != nil {
+			a.must(x.Progress.Held == string(wait) && x.Progress.HeldBy == pause, "the slots of execution %d are held for %q, want %q %s", id, x.Progress.Held, wait, pause)
+		} else if len(x.Slots) == 0 && !awaitsJobs(x.ExecutionRecord) {
 			a.must(x.Held == string(wait) && x.HeldBy == pause, "execution %d is held for %q, want %q %s", id, x.Held, wait, pause)
 		}
 	}
@@ -528,7 +575,7 @@ func (a *checker) checkRequests() {
 func (a *checker) checkJobIndex() {
 	var want jobIndex
 	for _, j := range a.jobs {
-		want.update(j)
+		want.update(a.t, j)
 	}
 	is := &a.s.jobIndex
 	for name, sets := range map[string][2][]uint64{
@@ -536,10 +583,14 @@ func (a *checker) checkJobIndex() {
 	} {
 		a.must(slices.Equal(sets[0], sets[1]), "the index of %s jobs has %v, want %v", name, sets[0], sets[1])
 	}
-	for uid, k := range is.searchable {
-		j := &lazyJob{q: query{s: a.s, t: a.t}, uid: uid}
-		a.must(k.text == j.searchText(k, func(_, value string) string { return value }), "job %d has a stale search text", uid)
-	}
+	a.must(slices.Equal(is.onBoot.Keys(), want.onBoot.Keys()), "the index of jobs that run at boot is stale")
+	is.rows.each(false, func(uid uint64, row *jobRow) bool {
+		wanted := want.rows.get(uid)
+		a.must(row.state == wanted.state && row.definition == wanted.definition && row.timing == wanted.timing && row.scopeName() == wanted.scopeName(), "job %d has a stale row", uid)
+		want.rows.set(uid, jobRow{})
+		return true
+	})
+	a.must(want.rows.blocks.Len() == 0, "some jobs have no row")
 }
 
 // checkMeta compares the global counters with the content.
@@ -571,7 +622,7 @@ func (a *checker) checkMeta() {
 // checkLedgers compares the ledgers with the records.
 func (a *checker) checkLedgers() {
 	for _, l := range a.t.kv.ledgers {
-		same := maps.EqualFunc(l.accounts, newLedger(a.t, l.table).accounts, func(is, want *account) bool {
+		same := maps.EqualFunc(a.t.ledger(l.table).accounts, freshLedger(a.t, l.table).accounts, func(is, want *account) bool {
 			return is.rows == want.rows && is.size == want.size && slices.Equal(is.byAge.Keys(), want.byAge.Keys())
 		})
 		a.must(same, "the ledger of %s differs from its records", l.table.space)

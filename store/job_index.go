@@ -1,6 +1,8 @@
 package store
 
 import (
+	"strings"
+
 	"github.com/tidwall/btree"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -10,21 +12,45 @@ import (
 // from the records.
 type jobIndex struct {
 	disabled      btree.Set[uint64]
-	failing       btree.Set[uint64]      // the last run failed or was lost
-	hasFailed     btree.Set[uint64]      // any run did
-	troubled      btree.Set[uint64]      // it has had a problem since its last success, or has bookings that failed
-	maybeUnplaced btree.Set[uint64]      // the latest due time may have found no member
-	strayPinged   btree.Set[uint64]      // a run elsewhere was reported while members ran the job
-	early         btree.Set[uint64]      // it has early runs, or had them a day ago
-	searchable    map[uint64]*searchable // filled by searches; missing ones are looked up
+	failing       btree.Set[uint64] // the last run failed or was lost
+	hasFailed     btree.Set[uint64] // any run did
+	troubled      btree.Set[uint64] // it has had a problem since its last success, or has bookings that failed
+	maybeUnplaced btree.Set[uint64] // the latest due time may have found no member
+	strayPinged   btree.Set[uint64] // a run elsewhere was reported while members ran the job
+	early         btree.Set[uint64] // it has early runs, or had them a day ago
+	onBoot        btree.Set[uint64] // it is enabled, and its schedule contains @reboot
 	streaks       streaks
 
-	scopes  map[uint64]string // of the jobs that have one and are not deleted
-	inScope map[string]int    // their number
+	rows   jobTable
+	scopes btree.Map[string, scopeUse] // those that jobs have
 }
 
-// update updates the index after a job was written.
-func (f *jobIndex) update(j *orrerypb.JobState) {
+// scopeUse counts the jobs of a scope. Their rows share its name.
+type scopeUse struct {
+	name *string
+	jobs int
+}
+
+// copyOnWrite keeps later changes of f from the copies that were made of it by assignment, except for the streaks.
+func (f *jobIndex) copyOnWrite() {
+	for _, set := range []*btree.Set[uint64]{&f.disabled, &f.failing, &f.hasFailed, &f.troubled, &f.maybeUnplaced, &f.strayPinged, &f.early, &f.onBoot} {
+		set.Copy()
+	}
+	f.rows.copyOnWrite()
+	f.scopes.Copy()
+}
+
+// scopeOf returns the scope of a job; "" if it has none or is deleted.
+func (f *jobIndex) scopeOf(uid uint64) string { return f.rows.get(uid).scopeName() }
+
+// inScope returns the number of jobs in a scope.
+func (f *jobIndex) inScope(scope string) int {
+	use, _ := f.scopes.Get(scope)
+	return use.jobs
+}
+
+// update updates the index after the records of a job were written.
+func (f *jobIndex) update(t *tx, j *orrerypb.JobState) {
 	setMembership(&f.disabled, j.Uid, j.Disabled && !j.Deleted)
 	setMembership(&f.failing, j.Uid, isFailure(j.LastOutcome) && !j.Deleted)
 	setMembership(&f.hasFailed, j.Uid, j.LastFailure != 0 && !j.Deleted)
@@ -35,28 +61,47 @@ func (f *jobIndex) update(j *orrerypb.JobState) {
 	if !isFailure(j.LastOutcome) || j.Deleted {
 		delete(f.streaks.of, j.Uid)
 	}
-	if j.Deleted {
-		delete(f.searchable, j.Uid)
-	}
-	f.setScope(j.Uid, ifElse(j.Deleted, "", j.Scope))
+	f.updateRow(t, j)
 }
 
-func (f *jobIndex) setScope(uid uint64, scope string) {
-	former := f.scopes[uid]
-	if former == scope {
-		return
+func (f *jobIndex) updateRow(t *tx, j *orrerypb.JobState) {
+	former, row := f.rows.get(j.Uid), jobRow{}
+	if !j.Deleted {
+		row = former
+		row.state, _ = t.get(jobKey(j.Uid))
+		row.definition, _ = t.get(defKey(j.Uid, j.Version))
 	}
-	if f.scopes == nil {
-		f.scopes, f.inScope = map[uint64]string{}, map[string]int{}
+	if scope := ifElse(j.Deleted, "", j.Scope); scope != former.scopeName() {
+		f.countInScope(former.scopeName(), -1)
+		row.scope = f.countInScope(scope, 1)
 	}
-	delete(f.scopes, uid)
-	if f.inScope[former]--; f.inScope[former] <= 0 {
-		delete(f.inScope, former)
+	switch {
+	case !enabled(j):
+		row.timing = 0
+		f.onBoot.Delete(j.Uid)
+	case row.timing == 0, row.definition != former.definition, row.scope != former.scope:
+		job := peekBytes(row.definition, recordJob)
+		row.timing = timingOf(job, j.Scope)
+		setMembership(&f.onBoot, j.Uid, strings.Contains(peekBytes(job, jobSchedule), onBootText))
 	}
-	if scope != "" {
-		f.scopes[uid] = scope
-		f.inScope[scope]++
+	f.rows.set(j.Uid, row)
+}
+
+// countInScope changes the number of jobs in a scope, and returns its shared name; nil for "".
+func (f *jobIndex) countInScope(scope string, by int) *string {
+	if scope == "" {
+		return nil
 	}
+	use, known := f.scopes.Get(scope)
+	if !known {
+		use.name = new(scope)
+	}
+	if use.jobs += by; use.jobs == 0 {
+		f.scopes.Delete(scope)
+	} else {
+		f.scopes.Set(scope, use)
+	}
+	return use.name
 }
 
 func setMembership(to *btree.Set[uint64], uid uint64, member bool) {

@@ -6,49 +6,49 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// searchable is the searchable text of a job.
-type searchable struct {
-	owner, executor string
-	description     string // in lower case
-	text            string // name, display name, owner and command, in lower case
-	shown           string // likewise, without possible secrets; "" until it is needed
+// jobSearch looks for a text in the name, display name, owner and command of jobs, ignoring case.
+type jobSearch struct {
+	text   string // in lower case
+	word   string // its longest word
+	masked bool   // possible secrets are not searched
 }
 
-// searchable is computed once per version of a job: a search box requests all of them with each
-// keystroke.
-func (j *lazyJob) searchable() *searchable {
-	all := &j.q.s.jobIndex
-	if k := all.searchable[j.uid]; k != nil {
-		return k
+func newJobSearch(text string, masked bool) jobSearch {
+	s := jobSearch{text: strings.ToLower(text), masked: masked}
+	for word := range strings.FieldsSeq(s.text) {
+		if len(word) > len(s.word) {
+			s.word = word
+		}
 	}
-	if all.searchable == nil {
-		all.searchable = map[uint64]*searchable{}
-	}
-	k := &searchable{owner: strings.Clone(j.text(jobOwner)), executor: strings.Clone(j.text(jobExecutor))}
-	k.description = strings.Clone(strings.ToLower(j.text(jobDescription)))
-	k.text = j.searchText(k, func(_, value string) string { return value })
-	all.searchable[j.uid] = k
-	return k
+	return s
 }
 
-// searchText returns the searchable texts, one per line.
-func (j *lazyJob) searchText(k *searchable, show func(option, value string) string) string {
-	command := orrery.CommandLine(k.executor, func(name string) string {
+// matches reads the definition in one pass. It only assembles the command if an option contains the word.
+func (s jobSearch) matches(j *lazyJob) bool {
+	inOptions := false
+	for f, job := (field{}), j.job(); job != ""; {
+		switch f, job = nextField(job); f.at {
+		case jobName, jobDisplayName, jobOwner:
+			if containsFold(f.bytes, s.text) {
+				return true
+			}
+		case jobOptions:
+			inOptions = inOptions || containsFold(peekBytes(f.bytes, entryValue), s.word)
+		}
+	}
+	return inOptions && s.inCommand(j, false) && (!s.masked || s.inCommand(j, true))
+}
+
+func (s jobSearch) inCommand(j *lazyJob, masked bool) bool {
+	j.q.t.spend(workOfDecoding(j.definition))
+	return containsFold(orrery.CommandLine(j.text(jobExecutor), func(name string) string {
 		value, _ := peekEntry(j.job(), jobOptions, name)
-		return show(name, value)
-	})
-	return strings.ToLower(strings.Join([]string{j.name(), j.text(jobDisplayName), k.owner, command}, "\n"))
+		if masked {
+			return orrery.OptionForReaders(name, value)
+		}
+		return value
+	}), s.text)
 }
 
-// matches reports whether a lower-case text occurs in the job's searchable text. masked hides
-// possible secrets from the search.
-func (j *lazyJob) matches(lower string, masked bool) bool {
-	k := j.searchable()
-	if !strings.Contains(k.text, lower) || !masked {
-		return strings.Contains(k.text, lower)
-	}
-	if k.shown == "" {
-		k.shown = j.searchText(k, orrery.OptionForReaders)
-	}
-	return strings.Contains(k.shown, lower)
-}
+// containsFold reports whether a text contains one that is in lower case, ignoring case.
+func containsFold(text, lower string) bool { return strings.Contains(strings.ToLower(text), lower) }

@@ -27,6 +27,8 @@ var Knobs = orrery.Knobs{
 	{Name: "no-backoff", Component: "Store", Breaks: "the next attempt follows at once"},
 	{Name: "ignore-cancel", Component: "Store", Breaks: "a cancelled execution proceeds to its next attempt"},
 	{Name: "late-counts", Component: "Store", Breaks: "the result of an attempt that was declared lost counts as a success"},
+	{Name: "result-of-any-member", Component: "Store", Breaks: "a result counts whichever member has sent it"},
+	{Name: "worker-books-any-job", Component: "Store", Breaks: "a remote worker books runs of jobs that watch no file on it"},
 	{Name: "fence-reuse", Component: "Store", Breaks: "a fence is the number of the attempt and not unique"},
 	{Name: "keep-outbox-row", Component: "Store", Breaks: "a chain decision stays in the outbox after it is made"},
 	{Name: "forget-outbox", Component: "Store", Breaks: "a chain decision is made but not put into the outbox"},
@@ -52,6 +54,12 @@ var Knobs = orrery.Knobs{
 	{Name: "repair-reruns-all", Component: "Store", Breaks: "a repair also runs on the members that had succeeded"},
 	{Name: "repair-forgets-tree", Component: "Store", Breaks: "a repair does not know the earlier ends of its tree, so joins never follow"},
 	{Name: "repair-runs-twice", Component: "Store", Breaks: "jobs that already ran after an execution run again after its repair"},
+	{Name: "too-many-items", Component: "Store", Breaks: "one item or member more than parallel allows is in progress"},
+	{Name: "item-twice", Component: "Store", Breaks: "an item that has succeeded runs again"},
+	{Name: "close-before-items", Component: "Store", Breaks: "a run ends when none of its items is running, although some have not had their turn"},
+	{Name: "chain-per-item", Component: "Store", Breaks: "the next job runs after each item"},
+	{Name: "ignore-stop-after", Component: "Store", Breaks: "items start although stop_after of them have failed"},
+	{Name: "items-in-pause", Component: "Store", Breaks: "further items start while their job is paused or disabled"},
 	{Name: "never-pause-after", Component: "Store", Breaks: "a job that keeps failing is not paused"},
 	{Name: "forget-booking-key", Component: "Store", Breaks: "a booking with a known key runs again"},
 	{Name: "lose-booking", Component: "Store", Breaks: "a booking that cannot start at once is acknowledged but not stored"},
@@ -117,7 +125,7 @@ func (p *Snapshot) mutate(knobs map[string]bool) {
 func keepOldRows(former, restored *kv) {
 	former.view(func(old *tx) {
 		restored.update(func(t *tx) {
-			for _, space := range []string{jobSpace, defSpace, execSpace, outboxSpace, treeSpace, requestSpace, noteSpace, daySpace, bootSpace, secretSpace, bookingSpace, namedSpace, auditSpace} {
+			for _, space := range []string{jobSpace, defSpace, execSpace, slotSpace, shelfSpace, outboxSpace, treeSpace, requestSpace, noteSpace, daySpace, bootSpace, secretSpace, bookingSpace, namedSpace, auditSpace} {
 				old.scan(space, "", func(key, value string) bool {
 					if _, ok := t.get(key); !ok {
 						t.put(key, value)

@@ -85,8 +85,18 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"repair-runs-twice":        {"raise-version 6\n put a\n put b needs=a:always\n run a\n work 1 fail\n chain 1 b\n mark-done 1", script},
 		"never-pause-after":        {"raise-version 6\n put a pause_after=1 next=10s\n fire a fires=10s\n work 1 fail", script},
 
+		"too-many-items":     {"raise-version 7\n put a shards=3 parallel=1\n run a\n assign 1 on=m1", invariants},
+		"item-twice":         {"raise-version 7\n put a shards=2\n run a\n work 1 ok", invariants},
+		"close-before-items": {"raise-version 7\n put a shards=2 parallel=1\n run a\n work 1 ok", script},
+		"chain-per-item":     {"raise-version 7\n put a shards=2\n put b needs=a\n run a\n work 1 ok", script},
+		"ignore-stop-after":  {"raise-version 7\n put a shards=3 stop_after=1\n run a\n work 1 fail", invariants},
+		"items-in-pause":     {"raise-version 7\n put a shards=2 next=10s\n fire a fires=10s on=m1\n pause", invariants},
+
 		"write-before-seal": {"raise-version 7\n set-archive s3://a\n put a by=anna\n seal\n put b by=anna\n sealed", script},
 		"seal-again":        {"raise-version 7\n set-archive s3://a\n put a by=anna\n seal\n at 1s\n seal\n sealed", script},
+
+		"result-of-any-member": {"raise-version 7\n put a\n run a\n assign 1 on=m1\n done 1 ok sender=m2", script},
+		"worker-books-any-job": {"raise-version 7\n put a\n worker-token berlin\n admit w1 k token=1\n book a k worker=w1", script},
 
 		"apply-new-early":        {"put a", invariants},
 		"old-record-drops-field": {"put a next=10s\n raise-version 3\n run a\n jobs", script},

@@ -1,7 +1,9 @@
 package store
 
 import (
+	"maps"
 	"math/bits"
+	"slices"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -21,6 +23,9 @@ type kv struct {
 	busy bool   // a transaction is open; a nested one would deadlock
 	cuts []*cut // points in time that are being scanned
 
+	views []*view // points in time that readings see
+	shows *view   // instead of db: this is the kv of a reading
+
 	past    pastHashes // values of sum
 	ledgers []*ledger  // those that were asked for
 
@@ -30,7 +35,7 @@ type kv struct {
 // tx is one transaction. It is invalid after the function that received it returns.
 type tx struct {
 	kv   *kv
-	bunt *buntdb.Tx
+	bunt items
 }
 
 // openKV returns an empty map. Close it, or its goroutine leaks.
@@ -57,10 +62,10 @@ func (k *kv) close() error {
 	return k.db.Close()
 }
 
-// retire closes the map once no cut of it is being read.
+// retire closes the map once no cut or view of it is being read.
 func (k *kv) retire() {
 	k.retired = true
-	if len(k.cuts) == 0 {
+	if len(k.cuts)+len(k.views) == 0 {
 		must(k.close())
 	}
 }
@@ -82,14 +87,14 @@ func (k *kv) update(fn func(t *tx)) {
 			must(bunt.Rollback())
 		}
 	}()
-	fn(&tx{kv: k, bunt: bunt})
+	fn(&tx{kv: k, bunt: items{bunt}})
 	must(bunt.Commit())
 	whole = true
 }
 
 // view runs fn as one read-only transaction.
 func (k *kv) view(fn func(t *tx)) {
-	if k.bare != nil {
+	if k.bare != nil || k.shows != nil {
 		k.withBare(fn)
 		return
 	}
@@ -98,7 +103,7 @@ func (k *kv) view(fn func(t *tx)) {
 		k.busy = false
 		must(bunt.Rollback())
 	}()
-	fn(&tx{kv: k, bunt: bunt})
+	fn(&tx{kv: k, bunt: items{bunt}})
 }
 
 func (k *kv) withBare(fn func(t *tx)) {
@@ -159,6 +164,8 @@ func (s *sizes) add(key string, n int) {
 	s.of[i] += n
 }
 
+func (s *sizes) clone() sizes { return sizes{at: maps.Clone(s.at), of: slices.Clone(s.of)} }
+
 func (s *sizes) begin() { s.before = append(s.before[:0], s.of...) }
 
 func (s *sizes) rollback() {
@@ -171,15 +178,13 @@ func spaceOf(key string) string { return key[:strings.IndexByte(key, '/')+1] }
 
 // get returns the value of key; ok is false if there is none.
 func (t *tx) get(key string) (value string, ok bool) {
+	if t.kv.shows != nil {
+		return t.kv.shows.get(key)
+	}
 	if t.kv.bare != nil {
 		return t.kv.bare.Get(key)
 	}
-	value, err := t.bunt.Get(key)
-	if err == buntdb.ErrNotFound {
-		return "", false
-	}
-	must(err)
-	return value, true
+	return t.bunt.get(key)
 }
 
 // put sets the value of key, which must not be "". Not for use in a scan.
@@ -203,9 +208,7 @@ func (t *tx) set(key, value string) (former string, had bool) {
 	if t.kv.bare != nil {
 		return t.kv.bare.Set(key, value)
 	}
-	former, had, err := t.bunt.Set(key, value, nil)
-	must(err)
-	return former, had
+	return t.bunt.set(key, value)
 }
 
 // del removes key if it exists. It must not be called during a scan.
@@ -224,35 +227,41 @@ func (t *tx) unset(key string) (former string, had bool) {
 	if t.kv.bare != nil {
 		return t.kv.bare.Delete(key)
 	}
-	former, err := t.bunt.Delete(key)
-	if err == buntdb.ErrNotFound {
-		return "", false
-	}
-	must(err)
-	return former, true
+	return t.bunt.delete(key)
 }
 
-// changed passes the former value of a key to every cut.
+// changed passes the former value of a key to every cut and view.
 func (k *kv) changed(key, former string, had bool) {
 	for _, c := range k.cuts {
 		c.preserve(key, former, had)
+	}
+	for _, v := range k.views {
+		v.preserve(key, former, had)
 	}
 }
 
 // scan calls fn for the records whose key has the prefix and is at least from, ascending, until
 // fn returns false. fn may call get, but neither put nor del.
 func (t *tx) scan(prefix, from string, fn func(key, value string) bool) {
+	if t.kv.shows != nil {
+		t.kv.shows.scan(prefix, from, false, fn)
+		return
+	}
 	visit := func(key, value string) bool { return strings.HasPrefix(key, prefix) && fn(key, value) }
 	if t.kv.bare != nil {
 		t.kv.bare.Ascend(max(prefix, from), visit)
 		return
 	}
-	must(t.bunt.AscendGreaterOrEqual("", max(prefix, from), visit))
+	t.bunt.ascend(max(prefix, from), visit)
 }
 
 // scanDown is scan in reverse: keys with the prefix up to and including upTo, descending. An
 // empty upTo is the end of the prefix.
 func (t *tx) scanDown(prefix, upTo string, fn func(key, value string) bool) {
+	if t.kv.shows != nil {
+		t.kv.shows.scan(prefix, upTo, true, fn)
+		return
+	}
 	end := prefixEnd(prefix)
 	if upTo != "" && (end == "" || upTo < end) {
 		end = upTo
@@ -268,10 +277,8 @@ func (t *tx) scanDown(prefix, upTo string, fn func(key, value string) bool) {
 		bare.Reverse(visit)
 	case bare != nil:
 		bare.Descend(end, visit)
-	case end == "":
-		must(t.bunt.Descend("", visit))
 	default:
-		must(t.bunt.DescendLessOrEqual("", end, visit))
+		t.bunt.descend(end, visit)
 	}
 }
 

@@ -1,19 +1,22 @@
 package store
 
 import (
+	"math"
+	"slices"
 	"strings"
 
 	"github.com/tidwall/btree"
 )
 
 // A ledger says how much of a table each owner has, and which of its rows is the oldest. It is derived from the
-// records: built when it is first asked for, and from then on updated with every write. So a cluster that never
-// reaches a limit pays nothing, and neither snapshots nor the state's hash contain ledgers.
+// records: built when it is first asked for, or in steps as its table nears a limit, and from then on updated with every
+// write. So a cluster that stays far from its limits pays nothing, and neither snapshots nor the state's hash contain ledgers.
 type ledger struct {
 	table    *table
 	accounts map[string]*account // by owner; none is empty
+	missing  string              // the keys from this one on are not entered yet; "": it is complete
 
-	// ranks has, by scope, the number of each owner's rows followed by its name. It is nil until [ledger.longest] is called.
+	// ranks has, by scope, the number of each owner's rows followed by its name. Only routineTable has them.
 	ranks map[string]*btree.Set[string]
 }
 
@@ -36,31 +39,91 @@ type account struct {
 	byAge      btree.Set[string]
 }
 
-// ledger returns the ledger of a table. It is invalid after the transaction.
+// ledger returns the complete ledger of a table. It is invalid after the transaction. A [Reading] gets the current one,
+// which is only valid until it spends work.
 func (t *tx) ledger(of *table) *ledger {
-	for _, l := range t.kv.ledgers {
-		if l.table == of {
-			return l
-		}
+	if v := t.kv.shows; v != nil {
+		t = v.t
 	}
-	l := newLedger(t, of)
-	t.kv.ledgers = append(t.kv.ledgers, l)
+	l := t.kv.ledgerOf(of)
+	l.build(t, math.MaxInt)
 	return l
 }
 
-func newLedger(t *tx, of *table) *ledger {
-	l := &ledger{table: of, accounts: map[string]*account{}}
-	t.scan(of.space, "", func(key, value string) bool {
+// ledgerOf returns the ledger of a table, which may be incomplete.
+func (k *kv) ledgerOf(of *table) *ledger {
+	if i := slices.IndexFunc(k.ledgers, func(l *ledger) bool { return l.table == of }); i >= 0 {
+		return k.ledgers[i]
+	}
+	l := newLedger(of)
+	k.ledgers = append(k.ledgers, l)
+	return l
+}
+
+func newLedger(of *table) *ledger {
+	l := &ledger{table: of, accounts: map[string]*account{}, missing: of.space}
+	if of == routineTable {
+		l.ranks = map[string]*btree.Set[string]{}
+	}
+	return l
+}
+
+// freshLedger returns a ledger that is built from the records, and not updated.
+func freshLedger(t *tx, of *table) *ledger {
+	l := newLedger(of)
+	l.build(t, math.MaxInt)
+	return l
+}
+
+// build enters up to limit of the missing records, and returns how many.
+func (l *ledger) build(t *tx, limit int) (entered int) {
+	from := l.missing
+	if from == "" {
+		return 0
+	}
+	l.missing = ""
+	t.scan(l.table.space, from, func(key, value string) bool {
+		if entered == limit {
+			l.missing = key
+			return false
+		}
 		l.enter(key, value, 1)
+		entered++
 		return true
 	})
-	return l
+	return entered
+}
+
+// ledgerStep is how many records each entry adds to the ledgers that are being prepared: half a millisecond's work. A
+// ledger is complete in time unless the entries add more than 64 records each, on average.
+const ledgerStep = 256
+
+// prepareLedgers enters up to limit records into the ledgers of the large tables that are three quarters full. To build
+// one only when its table is full would stop the schedule for seconds.
+func (s *State) prepareLedgers(limit int) {
+	prepare := func(of *table, used, full int64) {
+		if s.noHistory || used < full-full/4 || s.kv.count(of.space) < ledgerStep {
+			return
+		}
+		if l := s.kv.ledgerOf(of); l.missing != "" {
+			s.kv.view(func(t *tx) { limit -= l.build(t, limit) })
+		}
+	}
+	config, bookings := s.Config(), int64(s.kv.count(bookingSpace))
+	prepare(routineTable, s.meta.HistoryBytes, config.HistoryMaxBytes)
+	prepare(waitingTable, bookings, ifElse(s.hasTeams(), 0, int64(s.maxBookings)/2)) // quotas and status ask early
+	if s.hasTeams() {
+		prepare(historyTable, s.meta.HistoryBytes, config.HistoryMaxBytes)
+		prepare(requestTable, int64(s.meta.Requests), int64(config.RequestsKept))
+		prepare(auditTable, int64(s.kv.count(auditSpace)), auditKept)
+		prepare(doneTable, bookings, int64(s.maxBookings))
+	}
 }
 
 // enter adds a record to the ledgers, or with a sign of -1 removes it.
 func (k *kv) enter(key, value string, sign int64) {
 	for _, l := range k.ledgers {
-		if strings.HasPrefix(key, l.table.space) {
+		if strings.HasPrefix(key, l.table.space) && (l.missing == "" || key < l.missing) {
 			l.enter(key, value, sign)
 		}
 	}
@@ -104,14 +167,8 @@ func (l *ledger) rerank(owner string, from, to int64) {
 	}
 }
 
-// longest returns the account with most rows in some scopes, or nil. The table's owners must be a number followed by a scope.
+// longest returns the account with most rows in some scopes, or nil. The ledger must have ranks.
 func (l *ledger) longest(includes func(scope string) bool) *account {
-	if l.ranks == nil {
-		l.ranks = map[string]*btree.Set[string]{}
-		for owner, a := range l.accounts {
-			l.rerank(owner, 0, a.rows)
-		}
-	}
 	most := ""
 	for scope, rank := range l.ranks {
 		if last, _ := rank.Max(); last > most && includes(scope) {

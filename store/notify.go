@@ -2,8 +2,11 @@ package store
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -89,6 +92,7 @@ func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 	summary := &orrerypb.ExecutionRecord{
 		Id: x.Id, JobName: x.JobName, Cause: x.Cause, DueNs: x.DueNs, Date: x.Date, StartedNs: x.StartedNs, Outcome: x.Outcome, Reason: x.Reason,
 		SkippedToNs: x.SkippedToNs, Watch: x.Watch, WaitsFor: x.WaitsFor, Pause: x.Pause, Scope: x.Scope, Elsewhere: x.Elsewhere,
+		Progress: proto.CloneOf(x.Progress), Problem: x.Problem,
 	}
 	if c.raisedTo(versionGate) {
 		summary.Backfill, summary.Held, summary.HeldBy = x.Backfill, x.Held, x.HeldBy
@@ -104,7 +108,13 @@ func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 		if i != decisive && (!c.raisedTo(versionNoticeSlots) || len(summary.Slots) >= maxNoticeSlots) {
 			continue
 		}
+		if i != decisive && x.Progress != nil && !isFailure(slot.Outcome) { // the counts stand for the others
+			continue
+		}
 		copied := &orrerypb.SlotRecord{N: slot.N, Member: slot.Member, Outcome: slot.Outcome}
+		if slot.Item != nil {
+			copied.Item = &orrerypb.Item{Index: slot.Item.Index, Text: fmt.Sprintf("%.*s", maxNoticeItem, slot.Item.Text)}
+		}
 		if last := lastAttempt(slot); last != nil {
 			copied.Attempts = []*orrerypb.AttemptRecord{last}
 			if i != decisive {
@@ -195,7 +205,7 @@ func (c *transaction) endOf(j *job, x *execution) orrery.Occasion {
 	switch {
 	case isFailure(x.Outcome):
 		o.News = orrery.NewsFailure
-		if len(x.Slots) == 0 && !x.Missed {
+		if len(x.Slots) == 0 && !x.Missed && x.Problem == "" {
 			o.News |= orrery.NewsMissed
 		}
 		c.addTrouble(j, o.News)
@@ -321,3 +331,6 @@ func (c *transaction) notifyOccasion(x *execution, kind string, reason orrery.Re
 	}
 	return own || members != orrery.AudienceNone
 }
+
+// maxNoticeItem is how many characters of an item a notification keeps: enough to recognize it.
+const maxNoticeItem = 128

@@ -21,10 +21,11 @@ func IsOrphaned(slot *orrerypb.SlotRecord) bool {
 
 func (c *transaction) markOrphan(command *orrerypb.MarkOrphan) *orrerypb.Answer {
 	x, i, a := c.attempt(command.Attempt)
-	if a == nil || a.Outcome != uint32(orrery.OutcomeNone) || x.Slots[i].Orphaned != command.Undo {
+	if a == nil || a.Outcome != uint32(orrery.OutcomeNone) || c.slot(x, i).Orphaned != command.Undo {
 		return unchanged()
 	}
-	x.Slots[i].Orphaned = !command.Undo
+	c.slot(x, i).Orphaned = !command.Undo
+	c.saveSlot(x, i)
 	c.save(x)
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: ifElse(command.Undo, EventAttemptFound, EventAttemptOrphaned)})
 	return &orrerypb.Answer{Changed: true}
@@ -32,7 +33,7 @@ func (c *transaction) markOrphan(command *orrerypb.MarkOrphan) *orrerypb.Answer 
 
 // giveUpOrphans declares orphaned attempts with on_lost: wait lost, after a user has cancelled their execution.
 func (c *transaction) giveUpOrphans(x *execution) (changed bool) {
-	for i, slot := range x.Slots {
+	for i, slot := range c.slots(x) {
 		if IsOrphaned(slot) && x.def.Job.OnLost == orrery.OnLostWait {
 			c.lose(x, i, string(orrery.ReasonSilent))
 			changed = true
@@ -42,7 +43,9 @@ func (c *transaction) giveUpOrphans(x *execution) (changed bool) {
 }
 
 // hasOrphan reports whether an execution has an orphaned attempt.
-func hasOrphan(x *orrerypb.ExecutionRecord) bool { return slices.ContainsFunc(x.Slots, IsOrphaned) }
+func hasOrphan(x *orrerypb.ExecutionRecord) bool {
+	return x.Progress.GetOrphaned() > 0 || slices.ContainsFunc(x.Slots, IsOrphaned)
+}
 
 // orphaned returns the oldest executions with an orphaned attempt.
 func (q query) orphaned() (ids []uint64) {

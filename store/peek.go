@@ -11,13 +11,11 @@ import (
 )
 
 // The fields for filtering and sorting lists. They are read directly from the stored record,
-// ten times faster than decoding it, which matters when a page is selected from a hundred
-// thousand.
+// ten times faster than decoding it, which matters when a page is selected from a million.
 var (
 	stateName        = fieldOf((*orrerypb.JobState)(nil), "name")
 	stateVersion     = fieldOf((*orrerypb.JobState)(nil), "version")
 	stateDisabled    = fieldOf((*orrerypb.JobState)(nil), "disabled")
-	stateOver        = fieldOf((*orrerypb.JobState)(nil), "over")
 	stateDeleted     = fieldOf((*orrerypb.JobState)(nil), "deleted")
 	stateNext        = fieldOf((*orrerypb.JobState)(nil), "next_ns")
 	statePausedUntil = fieldOf((*orrerypb.JobState)(nil), "paused_until_ns")
@@ -35,6 +33,7 @@ var (
 
 	recordJob      = fieldOf((*orrerypb.JobRecord)(nil), "job")
 	recordCreated  = fieldOf((*orrerypb.JobRecord)(nil), "created_ns")
+	jobName        = fieldOf((*orrerypb.Job)(nil), "name")
 	jobDisplayName = fieldOf((*orrerypb.Job)(nil), "display_name")
 	jobDescription = fieldOf((*orrerypb.Job)(nil), "description")
 	jobSchedule    = fieldOf((*orrerypb.Job)(nil), "schedule")
@@ -62,6 +61,11 @@ var (
 	slotAttempts     = fieldOf((*orrerypb.SlotRecord)(nil), "attempts")
 	attemptMember    = fieldOf((*orrerypb.AttemptRecord)(nil), "member")
 
+	executionProgress = fieldOf((*orrerypb.ExecutionRecord)(nil), "progress")
+	executionRerun    = fieldOf((*orrerypb.ExecutionRecord)(nil), "rerun")
+	executionCarried  = fieldOf((*orrerypb.ExecutionRecord)(nil), "carried")
+	itemText          = fieldOf((*orrerypb.Item)(nil), "text")
+
 	executionDate           = fieldOf((*orrerypb.ExecutionRecord)(nil), "date")
 	executionBooking        = fieldOf((*orrerypb.ExecutionRecord)(nil), "booking")
 	executionRepairsBooking = fieldOf((*orrerypb.ExecutionRecord)(nil), "repairs_booking")
@@ -70,6 +74,13 @@ var (
 
 func fieldOf(m proto.Message, name protoreflect.Name) protowire.Number {
 	return m.ProtoReflect().Descriptor().Fields().ByName(name).Number()
+}
+
+func fieldsOf(m proto.Message, names ...protoreflect.Name) (all []protowire.Number) {
+	for _, name := range names {
+		all = append(all, fieldOf(m, name))
+	}
+	return all
 }
 
 // The fields of a map entry.
@@ -107,31 +118,39 @@ func nextField(record string) (f field, rest string) {
 }
 
 func varint(s string) (v uint64, rest string) {
-	v, n := binary.Uvarint([]byte(s[:min(len(s), binary.MaxVarintLen64)])) // does not allocate
-	if n <= 0 {
-		panic("store: record has a malformed number")
+	for i := range min(len(s), binary.MaxVarintLen64) {
+		if v |= uint64(s[i]&0x7f) << (7 * uint(i) & 63); s[i] < 0x80 {
+			return v, s[i+1:]
+		}
 	}
-	return v, s[n:]
+	panic("store: record has a malformed number")
+}
+
+// peekField returns the first occurrence of a field in a stored record, or the zero value.
+func peekField(record string, at protowire.Number) field {
+	for f := (field{}); record != ""; {
+		if f, record = nextField(record); f.at == at {
+			return f
+		}
+	}
+	return field{}
 }
 
 // peekNumber returns a number in a stored record, or 0.
-func peekNumber(record string, at protowire.Number) (number uint64) {
-	for f := (field{}); record != ""; {
-		if f, record = nextField(record); f.at == at {
-			number = f.number
-		}
-	}
-	return number
-}
+func peekNumber(record string, at protowire.Number) uint64 { return peekField(record, at).number }
 
 // peekBytes returns a string or message in a stored record, or "".
-func peekBytes(record string, at protowire.Number) (bytes string) {
-	for f := (field{}); record != ""; {
-		if f, record = nextField(record); f.at == at {
-			bytes = f.bytes
+func peekBytes(record string, at protowire.Number) string { return peekField(record, at).bytes }
+
+// peekGreatest returns the greatest of the numbers from one field to another in a stored JobState, or 0. It stops at the
+// first later field, as those of a JobState are stored in order.
+func peekGreatest(state string, from, to protowire.Number) (greatest int64) {
+	for f := (field{}); state != "" && f.at < to; {
+		if f, state = nextField(state); from <= f.at && f.at <= to {
+			greatest = max(greatest, int64(f.number))
 		}
 	}
-	return bytes
+	return greatest
 }
 
 // peekEntry returns the value for a key in a map of a stored record.

@@ -39,7 +39,7 @@ func (c *transaction) ping(command *orrerypb.Ping) *orrerypb.Answer {
 	if j == nil || j.Deleted || j.Version != command.Base.GetVersion() {
 		return outdated("the job changed while its ping was computed")
 	}
-	if c.revised && decides(command.Decision) {
+	if c.revised && (decides(command.Decision) || c.raisedTo(versionResumed)) { // a pause may have kept it from deciding
 		return outdatedByRevision()
 	}
 	early := command.Decision.GetDueNs() > c.at

@@ -29,6 +29,8 @@ type query struct {
 //
 // Total is the length of a list before paging. Index is that of the last applied entry, in
 // every response; status also returns both pauses, the settings and the version.
+//
+// It may examine the whole state, so a server calls it within a [Reading].
 func (s *State) Answer(req *orrerypb.Request) *orrerypb.Response {
 	r := &orrerypb.Response{Answer: &orrerypb.Answer{}, Index: s.index}
 	var err error
@@ -53,6 +55,8 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 		return q.jobs(body.ListJobs, r)
 	case *orrerypb.Request_FindJobs:
 		return q.jobs(body.FindJobs, r)
+	case *orrerypb.Request_Schedules:
+		return q.schedules(body.Schedules, r)
 	case *orrerypb.Request_ListRuns:
 		return q.runs(body.ListRuns, r)
 	case *orrerypb.Request_Chain:
@@ -94,6 +98,9 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 		return nil
 	case *orrerypb.Request_ListTokens:
 		q.tokens(body.ListTokens, r)
+		return nil
+	case *orrerypb.Request_ListWorkers:
+		q.workers(body.ListWorkers, req.Author, r)
 		return nil
 	case *orrerypb.Request_Trial:
 		r.Objections = q.trial(body.Trial, req.Author)
@@ -165,7 +172,8 @@ func (q query) count(req *orrerypb.CountRequest) *orrerypb.Count {
 	count := func(space string) uint64 { return uint64(q.s.kv.count(space)) }
 	if !q.seesAll() {
 		count = func(space string) uint64 { return q.countExecutions(space, "") }
-		c.Disabled, c.Bookings = uint64(len(slices.DeleteFunc(q.s.jobIndex.disabled.Keys(), q.hidesJob))), 0
+		c.Disabled, c.Bookings = 0, 0
+		q.visibleJobs(q.jobsIn(&q.s.jobIndex.disabled))(false, func(*lazyJob) bool { c.Disabled++; return true })
 		c.Awaiting, c.Backfills = q.countExecutions(queueSpace, "/"+laneAwaiting+"/"), q.countExecutions(queueSpace, "/"+laneBackfill+"/")
 		c.Paused = q.countExecutions(queueSpace, "/"+laneHeld+"/")
 	}

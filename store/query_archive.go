@@ -61,7 +61,7 @@ func (s *State) SealedRows() (rows []*orrerypb.ArchiveRow) {
 	return rows
 }
 
-// One answer about the outbox is bounded, so that it fits into a message and delays no entry by more than milliseconds.
+// One answer about the outbox is bounded, so that it fits into a message and takes milliseconds.
 const (
 	archiveRowsListed   = 1000
 	archiveRowsExamined = 20_000

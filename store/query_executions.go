@@ -21,8 +21,6 @@ type lazyExecution struct {
 	record string // "" until it is asked for
 }
 
-func (x *lazyExecution) forget() { x.record = "" }
-
 func (x *lazyExecution) stored() string {
 	if x.record == "" {
 		x.record, _ = x.q.t.get(execKey(x.id))
@@ -40,18 +38,14 @@ func (x *lazyExecution) skipped() bool {
 // attempts returns the number of the latest attempt on any slot.
 func (x *lazyExecution) attempts() int64 { return int64(peekMax(x.stored(), executionSlots, slotN)) }
 
-func (x *lazyExecution) decoded() *orrerypb.ExecutionRecord {
-	record := new(orrerypb.ExecutionRecord)
-	decode(x.stored(), record)
-	return record
-}
+func (x *lazyExecution) decoded() *orrerypb.ExecutionRecord { return decodeBrief(x.stored()) }
 
 func noExecution(id uint64) error {
 	return orrery.Errorf(orrery.NotFound, "no execution %d; it never existed or is no longer kept", id)
 }
 
 func (q query) execution(id uint64, r *orrerypb.Response) error {
-	x := loadExecution(q.t, id)
+	x := whole(q.t, loadExecution(q.t, id))
 	if x == nil || !q.sees(x.Scope) {
 		return noExecution(id)
 	}
@@ -81,11 +75,17 @@ func (q query) executions(req *orrerypb.ListExecutionsRequest, r *orrerypb.Respo
 		return err
 	}
 	l := list[*lazyExecution]{
-		each: each, total: total, keep: keep, key: key,
+		t: q.t, each: each, total: total, keep: keep, key: key, part: req.Part,
+		inIndex: func(x *lazyExecution) position { return position{id: x.id} },
+		withID: func(id uint64) (*lazyExecution, bool) {
+			x := &lazyExecution{q: q, id: id}
+			return x, x.stored() != "" && (!req.Open || x.number(executionOutcome) == 0)
+		},
 		show:       func(x *lazyExecution) { r.Executions = append(r.Executions, x.decoded()) },
 		descending: !req.Ascending, page: page{req.Start, req.Limit},
 	}
 	r.Total, err = l.run()
+	r.Rest = l.rest
 	return err
 }
 
@@ -97,6 +97,8 @@ type eachExecution func(descending bool, fn func(x *lazyExecution) bool)
 // are not indexed until their job runs again.
 func (q query) executionsOf(req *orrerypb.ListExecutionsRequest) (each eachExecution, total int, err error) {
 	switch {
+	case len(req.Part.GetIds()) > 0:
+		return nil, 0, nil
 	case req.Job == "" && !req.Open && req.Real:
 		return q.allRuns, q.s.kv.count(execSpace) - q.s.kv.count(skipSpace) - q.s.kv.count(asideSkipSpace), nil
 	case req.Job == "" && !req.Open:
@@ -126,7 +128,7 @@ func (q query) idsOf(req *orrerypb.ListExecutionsRequest) (ids []uint64, err err
 			ids = append(ids, keptIDs(q.t, uid)...)
 		}
 	}
-	slices.Sort(ids)
+	sortInSteps(q.t, ids)
 	return ids, nil
 }
 
@@ -152,7 +154,7 @@ func (q query) listed(ids []uint64) eachExecution {
 			slices.Reverse(ids)
 		}
 		for _, id := range ids {
-			if !fn(&lazyExecution{q: q, id: id}) {
+			if q.t.spend(workOfVisit); !fn(&lazyExecution{q: q, id: id}) {
 				return
 			}
 		}
@@ -196,8 +198,8 @@ func (q query) executionConditions(req *orrerypb.ListExecutionsRequest) (keep []
 	return keep, nil
 }
 
-// Clients that search a million executions usually want some of the latest, and reading blocks
-// everything else. So this list is read backwards by id, for as many records as the request
+// Clients that search a million executions usually want some of the latest.
+// So this list is read backwards by id, for as many records as the request
 // allows, and says where to continue.
 
 // Creation times are stamped by different leaders, so they may decrease as ids grow. A list
@@ -256,7 +258,10 @@ func (q query) downFrom(req *orrerypb.ListExecutionsRequest) (each func(fn func(
 		return func(fn func(*lazyExecution) bool) { q.listed(ids)(true, fn) }, err
 	case len(req.Outcomes) > 0 && !slices.ContainsFunc(req.Outcomes, func(outcome uint32) bool { return !isUnsuccessful(outcome) }):
 		return func(fn func(*lazyExecution) bool) {
-			q.s.unsuccessful.Descend(last, func(id uint64) bool { return fn(&lazyExecution{q: q, id: id}) })
+			q.s.unsuccessful.Descend(last, func(id uint64) bool {
+				q.t.spend(workOfVisit)
+				return fn(&lazyExecution{q: q, id: id})
+			})
 		}, nil
 	}
 	return func(fn func(*lazyExecution) bool) {
@@ -297,7 +302,14 @@ func recentConditions(req *orrerypb.ListExecutionsRequest) (keep []func(*lazyExe
 	}
 	if req.Member != "" {
 		keep = append(keep, func(x *lazyExecution) bool {
-			return peekAny(x.stored(), req.Member, executionSlots, slotAttempts, attemptMember)
+			ranThere := peekAny(x.stored(), req.Member, executionSlots, slotAttempts, attemptMember)
+			if !ranThere && x.number(executionOutcome) == 0 { // its slots may have their own records
+				x.q.t.scan(slotPrefix(x.id), "", func(_, slot string) bool {
+					ranThere = peekAny(slot, req.Member, slotAttempts, attemptMember)
+					return !ranThere
+				})
+			}
+			return ranThere
 		})
 	}
 	return keep
@@ -313,7 +325,7 @@ func isFailure(outcome uint32) bool {
 	return orrery.Outcome(outcome) == orrery.OutcomeFailed || orrery.Outcome(outcome) == orrery.OutcomeLost
 }
 
-// maxRuns bounds one request to a few milliseconds, during which everything else waits.
+// maxRuns bounds one answer.
 const maxRuns = 5000
 
 // runs lists the latest runs of the given jobs.
@@ -357,7 +369,10 @@ func (j *lazyJob) runs(latest int) *orrerypb.JobRuns {
 		}
 		return true
 	})
-	slices.SortFunc(all.Runs, func(x, y *orrerypb.Run) int { return cmp.Compare(y.Id, x.Id) })
+	slices.SortFunc(all.Runs, func(x, y *orrerypb.Run) int {
+		j.q.t.spend(1)
+		return cmp.Compare(y.Id, x.Id)
+	})
 	all.Runs = all.Runs[:min(latest, len(all.Runs))]
 	return all
 }

@@ -16,6 +16,7 @@ const (
 	TableNotifications = "notifications"
 	TableLogins        = "logins"
 
+	TableJobs         = "jobs"
 	TableTokens       = "tokens"
 	TableSecrets      = "secrets"
 	TableCalendars    = wire.KindCalendar + "s"
@@ -61,6 +62,9 @@ func (q query) fullTables() []*orrerypb.Fill {
 		q.refusing(TableBookings, rows(bookingSpace), int64(s.maxBookings), func(scope string) fill { f, _ := s.waitingFill(t, scope); return f }),
 		q.refusing(TableBookingBytes, int64(s.meta.BookingBytes), bookingBytesKept, func(scope string) fill { _, f := s.waitingFill(t, scope); return f }),
 	)
+	if s.meta.Version >= versionJobLimit {
+		all = append(all, q.refusing(TableJobs, rows(nameSpace), s.maxJobs, s.jobFill)...)
+	}
 	for _, kind := range slices.Sorted(maps.Keys(namedKept)) {
 		limit := int64(namedKept[kind])
 		all = append(all, q.refusing(kind+"s", int64(len(s.catalog.orEmpty().versions)), limit, fillsOf(limit, func() map[string]int64 { return s.catalog.namedByScope(kind) }))...)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/orrery-scheduler/orrery"
@@ -13,33 +14,47 @@ import (
 
 // lazyJob is a stored job that a query examines. It is decoded only as far as needed.
 type lazyJob struct {
-	q          query
-	uid        uint64
-	state      string // JobState; "" until it is asked for
-	definition string // current JobRecord, likewise
+	q      query
+	uid    uint64
+	jobRow        // empty until it is asked for
+	named  string // likewise
 }
 
-func (j *lazyJob) forget() { j.state, j.definition = "", "" }
-
-func (j *lazyJob) stored() string {
+// row returns the job's row. That of a deleted job has no definition, and no state either once its record is gone.
+func (j *lazyJob) row() *jobRow {
+	if j.state == "" {
+		j.jobRow = j.q.s.jobIndex.rows.get(j.uid)
+		j.q.t.spend(workOfVisit + workOfExamining(&j.jobRow))
+	}
 	if j.state == "" {
 		j.state, _ = j.q.t.get(jobKey(j.uid))
 	}
-	return j.state
+	return &j.jobRow
 }
 
-func (j *lazyJob) name() string                     { return peekBytes(j.stored(), stateName) }
-func (j *lazyJob) number(at protowire.Number) int64 { return int64(peekNumber(j.stored(), at)) }
+// workOfExamining returns what it takes to search a job, which is more than to compare it.
+func workOfExamining(row *jobRow) int { return 1 + len(row.definition)/128 }
+
+func (j *lazyJob) stored() string                   { return j.row().state }
+func (j *lazyJob) number(at protowire.Number) int64 { return peekGreatest(j.stored(), at, at) }
 func (j *lazyJob) text(at protowire.Number) string  { return peekBytes(j.job(), at) }
 func (j *lazyJob) version() uint64                  { return peekNumber(j.stored(), stateVersion) }
 
+// exists reports whether the job is not deleted.
+func (j *lazyJob) exists() bool { return j.row().definition != "" }
+
 // job returns the encoded current definition.
-func (j *lazyJob) job() string {
-	if j.definition == "" {
-		j.definition, _ = j.q.t.get(defKey(j.uid, j.version()))
+func (j *lazyJob) job() string { return peekBytes(j.row().definition, recordJob) }
+
+func (j *lazyJob) name() string {
+	if j.named == "" {
+		j.named = peekBytes(j.stored(), stateName)
 	}
-	return peekBytes(j.definition, recordJob)
+	return j.named
 }
+
+// lastRun returns when the job last succeeded or failed, or 0.
+func (j *lazyJob) lastRun() int64 { return peekGreatest(j.stored(), stateLastSuccess, stateLastError) }
 
 // hasAll reports whether a map in the definition contains every entry of want.
 func (j *lazyJob) hasAll(at protowire.Number, want map[string]string) bool {
@@ -54,8 +69,7 @@ func (j *lazyJob) hasAll(at protowire.Number, want map[string]string) bool {
 // unplaced reports whether the job's latest due time passed without a member to run it, and none
 // of its executions is running. With overlap replace, that execution was replaced instead.
 func (j *lazyJob) unplaced() bool {
-	ran := max(j.number(stateLastSuccess), j.number(stateLastError))
-	if j.number(stateOpen) == 0 && j.number(stateLastSkip) <= ran {
+	if j.number(stateOpen) == 0 && j.number(stateLastSkip) <= j.lastRun() {
 		return false // nearly all jobs; costs nothing
 	}
 	past := pastIDs(j.q.t, j.uid)
@@ -78,17 +92,21 @@ func (j *lazyJob) unplaced() bool {
 // brief decodes the part of a job that changes while its definition does not.
 func (j *lazyJob) brief() *orrerypb.JobView {
 	v := &orrerypb.JobView{State: new(orrerypb.JobState)}
+	j.q.t.spend(workOfLookup + workOfDecoding(j.stored()))
 	decode(j.stored(), v.State)
 	return v
 }
 
-// view decodes the job. Lists use the cache of versions, but do not evict entries.
+// view decodes the job. It uses the cache of versions, but does not evict entries.
 func (j *lazyJob) view() *orrerypb.JobView {
 	v := j.brief()
 	if def := j.q.s.versions.get(j.uid, v.State.Version); def != nil {
 		v.Record = def.Record
 	} else {
-		v.Record = j.q.s.withLegacy(j.q.t, loadDefinition(j.q.t, j.uid, v.State.Version))
+		record := new(orrerypb.JobRecord)
+		j.q.t.spend(workOfDecoding(j.definition))
+		decode(j.definition, record)
+		v.Record = j.q.s.withLegacy(j.q.t, record)
 	}
 	if j.q.s.kv.count(edgeSpace) == 0 {
 		return v
@@ -96,7 +114,7 @@ func (j *lazyJob) view() *orrerypb.JobView {
 	for _, uid := range dependentIDs(j.q.t, v.State.Name) {
 		v.Dependents = append(v.Dependents, (&lazyJob{q: j.q, uid: uid}).shownName())
 	}
-	slices.Sort(v.Dependents)
+	sortInSteps(j.q.t, v.Dependents)
 	return v
 }
 
@@ -127,7 +145,7 @@ func (s *State) ViewFor(author *orrerypb.Author, uid uint64) (view *orrerypb.Job
 	s.kv.view(func(t *tx) {
 		rights, _ := s.rightsOf(t, author, 0)
 		seen := lazyJob{q: query{s, t, rights}, uid: uid}
-		if seen.stored() != "" && seen.number(stateDeleted) == 0 && !seen.q.hidesJob(uid) {
+		if seen.exists() && !seen.q.hidesJob(uid) {
 			view = seen.view()
 		}
 	})
@@ -146,38 +164,39 @@ func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
 	if err != nil {
 		return err
 	}
-	each, partial := q.jobsByName(req.After), false
-	switch few, ok := q.fewJobs(req); {
-	case req.After != "":
-	case ok:
-		each = q.jobsOf(few)
-		if key == nil {
-			key = (*lazyJob).byName
-		}
-	case key != nil:
-		each = q.jobsByUID
-		if next := q.nextJobs(req); next != nil && len(keep) == 0 && q.seesAll() {
-			each, partial = q.jobsOf(next), true
-		}
-	}
 	if req.After != "" && (key != nil || req.Descending) {
 		return orrery.Invalidf("list: after %q requires ascending order by name", req.After)
 	}
-	view := (*lazyJob).view
-	if req.Brief {
-		view = (*lazyJob).brief
-	}
+	view := ifElse(req.Brief, (*lazyJob).brief, (*lazyJob).view)
 	l := list[*lazyJob]{
-		each: q.visibleJobs(each), total: q.countJobs(), partial: partial, keep: keep, key: key,
+		t: q.t, each: q.jobsByName(req.After), total: q.countJobs(), keep: keep, key: key,
 		show:       func(j *lazyJob) { r.Jobs = append(r.Jobs, view(j)) },
-		descending: req.Descending, page: page{req.Start, req.Limit},
+		descending: req.Descending, page: page{req.Start, req.Limit}, part: req.Part,
+		inIndex: func(j *lazyJob) position { return position{j.byName(), j.uid} },
+		withID: func(uid uint64) (*lazyJob, bool) {
+			j := &lazyJob{q: q, uid: uid}
+			return j, j.exists() && (q.seesAll() || q.sees(j.scopeName()))
+		},
 	}
+	if req.After == "" && (key != nil || len(keep) > 0) { // every candidate is examined, which is faster by uid
+		if l.each = q.candidates(req); key == nil {
+			l.key = (*lazyJob).byName
+		}
+		if l.partial = len(keep) == 0 && q.startsWithDue(req); l.partial {
+			l.each = q.nextJobs(req.Start + req.Limit)
+		}
+	}
+	l.each = q.visibleJobs(l.each)
 	r.Total, err = l.run()
+	r.Rest = l.rest
 	return err
 }
 
+// eachJob calls fn for jobs that are not deleted until it returns false. It may reuse the argument.
+type eachJob = func(descending bool, fn func(j *lazyJob) bool)
+
 // jobsByName iterates over the index of names, after a given one; "" starts at the first.
-func (q query) jobsByName(after string) func(descending bool, fn func(j *lazyJob) bool) {
+func (q query) jobsByName(after string) eachJob {
 	return func(descending bool, fn func(j *lazyJob) bool) {
 		scan, from := q.t.scan, ""
 		if descending {
@@ -186,89 +205,82 @@ func (q query) jobsByName(after string) func(descending bool, fn func(j *lazyJob
 		if after != "" {
 			from = nameKey(after) + "\x00" // greater than the key, less than any other
 		}
-		seen := &lazyJob{q: q} // reused, as a list in index order keeps no records
-		scan(nameSpace, from, func(_, value string) bool {
-			seen.forget()
-			seen.uid = parseNumber(value)
-			return fn(seen)
+		j := &lazyJob{q: q}
+		scan(nameSpace, from, func(key, value string) bool {
+			j.uid, j.jobRow, j.named = parseNumber(value), jobRow{}, key[len(nameSpace):]
+			return fn(j)
 		})
 	}
 }
 
-// jobsByUID iterates over the records directly, without index look-ups.
-func (q query) jobsByUID(_ bool, fn func(j *lazyJob) bool) {
-	q.t.scan(jobSpace, "", func(key, value string) bool {
-		j := &lazyJob{q: q, uid: lastNumber(key), state: value}
-		return j.number(stateDeleted) != 0 || fn(j)
+// jobsByUID iterates over the table of jobs.
+func (q query) jobsByUID(descending bool, fn func(j *lazyJob) bool) {
+	j := &lazyJob{q: q}
+	q.s.jobIndex.rows.each(descending, func(uid uint64, row *jobRow) bool {
+		q.t.spend(workOfExamining(row))
+		j.uid, j.jobRow, j.named = uid, *row, ""
+		return fn(j)
 	})
 }
 
-// fewJobs returns the only candidates for the requested page, if an index narrows them down; ok
-// is false if all jobs are candidates.
-func (q query) fewJobs(req *orrerypb.ListJobsRequest) (uids []uint64, ok bool) {
+// candidates iterates over the jobs that may match, in no order. For some conditions, an index narrows them down.
+func (q query) candidates(req *orrerypb.ListJobsRequest) eachJob {
 	all := &q.s.jobIndex
 	switch {
 	case req.Status == statusFailed:
-		return all.failing.Keys(), true
+		return q.jobsIn(&all.failing)
 	case req.Status == statusUnplaced:
-		return all.maybeUnplaced.Keys(), true
+		return q.jobsIn(&all.maybeUnplaced)
 	case req.Status == statusEarly:
-		return all.early.Keys(), true
+		return q.jobsIn(&all.early)
 	case req.Status == statusAttention:
-		for _, name := range req.Attention {
-			if uid, ok := lookupName(q.t, name); ok {
-				uids = append(uids, uid)
-			}
-		}
-		return uids, true
+		return q.jobsNamed(req.Attention)
 	case req.Disabled == onlyDisabled:
-		return all.disabled.Keys(), true
+		return q.jobsIn(&all.disabled)
 	case req.Running, req.Status == statusRunning:
-		return q.openJobs(), true
+		return q.jobsIn(&all.maybeUnplaced) // it has all jobs with open executions
 	}
-	return nil, false
+	return q.jobsByUID
 }
 
-// nextJobs returns the jobs due next, up to the end of the page and including ties; nil if the
-// order is another, or includes jobs that are never due.
-func (q query) nextJobs(req *orrerypb.ListJobsRequest) (uids []uint64) {
-	wanted := req.Start + req.Limit
-	if req.Sort != "next" || req.Descending || req.Limit == 0 || wanted > uint64(q.s.kv.count(dueSpace)) {
-		return nil
-	}
-	last := int64(0)
-	q.t.scan(dueSpace, "", func(key, _ string) bool {
-		at := timeOf(dueSpace, key)
-		if uint64(len(uids)) >= wanted && at != last {
-			return false
-		}
-		uids, last = append(uids, lastNumber(key)), at
-		return true
-	})
-	return uids
-}
-
-// openJobs returns the jobs with open executions.
-func (q query) openJobs() (uids []uint64) {
-	for from := openSpace; from != ""; {
-		next := ""
-		q.t.scan(openSpace, from, func(key, _ string) bool {
-			uid := parseNumber(key[len(openSpace) : len(openSpace)+16])
-			uids, next = append(uids, uid), prefixEnd(openPrefix(uid))
-			return false
+func (q query) jobsIn(set *btree.Set[uint64]) eachJob {
+	return func(descending bool, fn func(j *lazyJob) bool) {
+		j := new(lazyJob)
+		ifElse(descending, set.Reverse, set.Scan)(func(uid uint64) bool {
+			*j = lazyJob{q: q, uid: uid}
+			return !j.exists() || fn(j)
 		})
-		from = next
 	}
-	return uids
 }
 
-func (q query) jobsOf(uids []uint64) func(bool, func(j *lazyJob) bool) {
+func (q query) jobsNamed(names []string) eachJob {
 	return func(_ bool, fn func(j *lazyJob) bool) {
-		for _, uid := range uids {
-			if j := (&lazyJob{q: q, uid: uid}); j.number(stateDeleted) == 0 && !fn(j) {
+		for _, name := range names {
+			if uid, ok := lookupName(q.t, name); ok && !fn(&lazyJob{q: q, uid: uid}) {
 				return
 			}
 		}
+	}
+}
+
+// startsWithDue reports whether the requested page, if it has no conditions, is at the start of the index of due times.
+func (q query) startsWithDue(req *orrerypb.ListJobsRequest) bool {
+	due := uint64(q.s.kv.count(dueSpace))
+	return req.Sort == "next" && !req.Descending && req.Part == nil && q.seesAll() && req.Limit > 0 && req.Limit <= due && req.Start <= due-req.Limit
+}
+
+// nextJobs iterates over the n jobs that are due next, and those that tie with them.
+func (q query) nextJobs(n uint64) eachJob {
+	return func(_ bool, fn func(j *lazyJob) bool) {
+		j, seen, last := new(lazyJob), uint64(0), ""
+		q.t.scan(dueSpace, "", func(key, _ string) bool {
+			at := key[len(dueSpace):][:16]
+			if seen >= n && at != last {
+				return false
+			}
+			*j, seen, last = lazyJob{q: q, uid: lastNumber(key)}, seen+1, at
+			return fn(j)
+		})
 	}
 }
 
@@ -295,9 +307,7 @@ var jobOrders = []namedValue[func(j *lazyJob) sortKey]{
 	{"error_count", byNumber(stateErrors)},
 	{"last_success", byNumber(stateLastSuccess)},
 	{"last_error", byNumber(stateLastError)},
-	{"last_run", func(j *lazyJob) sortKey {
-		return sortKey{number: max(j.number(stateLastSuccess), j.number(stateLastError)), text: j.name()}
-	}},
+	{"last_run", func(j *lazyJob) sortKey { return sortKey{number: j.lastRun(), text: j.name()} }},
 	{"failing_since", (*lazyJob).byFailingSince},
 	{"next", func(j *lazyJob) sortKey {
 		return sortKey{number: orLast(max(j.number(stateNext), j.number(statePausedUntil))), text: j.name()}
@@ -388,16 +398,16 @@ func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*lazyJob) bool, e
 		keep = append(keep, (*lazyJob).runsNow)
 	}
 	if req.Executor != "" {
-		keep = append(keep, func(j *lazyJob) bool { return j.searchable().executor == req.Executor })
+		keep = append(keep, func(j *lazyJob) bool { return j.text(jobExecutor) == req.Executor })
 	}
 	if req.Owner != "" {
-		keep = append(keep, func(j *lazyJob) bool { return j.searchable().owner == req.Owner })
+		keep = append(keep, func(j *lazyJob) bool { return j.text(jobOwner) == req.Owner })
 	}
-	if search := strings.ToLower(req.Search); search != "" {
-		keep = append(keep, func(j *lazyJob) bool { return j.matches(search, req.Masked) })
+	if req.Search != "" {
+		keep = append(keep, newJobSearch(req.Search, req.Masked).matches)
 	}
 	if part := strings.ToLower(req.Description); part != "" {
-		keep = append(keep, func(j *lazyJob) bool { return strings.Contains(j.searchable().description, part) })
+		keep = append(keep, func(j *lazyJob) bool { return containsFold(j.text(jobDescription), part) })
 	}
 	if len(req.Metadata) > 0 {
 		keep = append(keep, func(j *lazyJob) bool { return j.hasAll(jobMetadata, req.Metadata) })

@@ -1,6 +1,9 @@
 package store
 
 import (
+	"iter"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -21,13 +24,17 @@ func (s *State) Due(now time.Time, limit int) (due []DueJob, next time.Time) {
 				next = wire.Time(wake)
 				return false
 			}
-			j := loadJob(t, lastNumber(key))
-			d := s.nextDue(t, j)
-			due = append(due, DueJob{Definition: d.Definition, Record: d.Record, Head: d.Head, Open: int(j.Open), State: d.State})
+			due = append(due, s.dueJob(t, lastNumber(key)))
 			return true
 		})
 	})
 	return due, next
+}
+
+func (s *State) dueJob(t *tx, uid uint64) DueJob {
+	j := loadJob(t, uid)
+	d := s.nextDue(t, j)
+	return DueJob{Definition: d.Definition, Record: d.Record, Head: d.Head, Open: int(j.Open), State: d.State}
 }
 
 // lacksHead reports whether a job without a next due time should have one: the job was written while the
@@ -116,7 +123,7 @@ func (s *State) Waiting(after Turn, limit int) []JobExecution {
 	return s.indexed(readySpace, uint64(after), limit)
 }
 
-// Assigned returns up to limit executions with a running attempt, by id, after the given one.
+// Assigned returns up to limit executions with a running attempt or a slot whose turn has come, by id, after the given one.
 func (s *State) Assigned(after orrery.ExecutionID, limit int) []JobExecution {
 	return s.indexed(assignedSpace, uint64(after), limit)
 }
@@ -128,7 +135,7 @@ func (s *State) indexed(space string, after uint64, limit int) (found []JobExecu
 			if len(found) >= limit {
 				return false
 			}
-			found = append(found, s.jobExecution(t, loadExecution(t, uint64(Turn(lastNumber(key)).Execution()))))
+			found = append(found, s.jobExecution(t, whole(t, loadExecution(t, uint64(Turn(lastNumber(key)).Execution())))))
 			return true
 		})
 	})
@@ -140,8 +147,32 @@ func (s *State) Executions(ids []orrery.ExecutionID) (found []JobExecution) {
 	s.kv.view(func(t *tx) {
 		for _, id := range ids {
 			if x := loadExecution(t, uint64(id)); x != nil {
-				found = append(found, s.jobExecution(t, x))
+				found = append(found, s.jobExecution(t, whole(t, x)))
 			}
+		}
+	})
+	return found
+}
+
+// ExecutionsWith is like Executions, at a cost that does not depend on the items of an execution. Of slots that take turns it
+// reads only the first, and those that are given by number. See [JobExecution.Slots].
+func (s *State) ExecutionsWith(ids []orrery.ExecutionID, slots map[orrery.ExecutionID][]int) (found []JobExecution) {
+	s.kv.view(func(t *tx) {
+		for _, id := range ids {
+			x := loadExecution(t, uint64(id))
+			if x == nil {
+				continue
+			}
+			je := s.jobExecution(t, x)
+			if slotsApart(x) {
+				je.Some = &SomeSlots{ByNumber: map[int]*orrerypb.SlotRecord{0: loadSlot(t, x.Id, 0)}}
+				for _, i := range slots[id] {
+					if i < countSlots(x) && je.Slot(i) == nil {
+						je.Some.ByNumber[i] = loadSlot(t, x.Id, i)
+					}
+				}
+			}
+			found = append(found, je)
 		}
 	})
 	return found
@@ -280,4 +311,34 @@ type JobExecution struct {
 	Execution *orrerypb.ExecutionRecord
 	Job       *orrerypb.JobRecord // that of Definition
 	*Definition
+
+	Some *SomeSlots // nil: Execution has all its slots
+}
+
+// SomeSlots are those slots of an execution that were asked for.
+type SomeSlots struct{ ByNumber map[int]*orrerypb.SlotRecord }
+
+// Slots yields the slots that were read, in the order of their numbers.
+func (je JobExecution) Slots() iter.Seq2[int, *orrerypb.SlotRecord] {
+	if je.Some == nil {
+		return slices.All(je.Execution.GetSlots())
+	}
+	return func(yield func(int, *orrerypb.SlotRecord) bool) {
+		for _, i := range slices.Sorted(maps.Keys(je.Some.ByNumber)) {
+			if !yield(i, je.Slot(i)) {
+				return
+			}
+		}
+	}
+}
+
+// Slot returns a slot by its number, or nil if it does not exist or was not read.
+func (je JobExecution) Slot(i int) *orrerypb.SlotRecord {
+	if je.Some != nil {
+		return je.Some.ByNumber[i]
+	}
+	if slots := je.Execution.GetSlots(); i < len(slots) {
+		return slots[i]
+	}
+	return nil
 }

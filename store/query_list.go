@@ -1,17 +1,22 @@
 package store
 
 import (
-	"cmp"
+	"math"
 	"slices"
 	"strings"
 
+	"github.com/tidwall/btree"
+
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // list is a requested list: its source, filters and order. T is a record that is decoded
-// lazily.
-type list[T interface{ forget() }] struct {
-	// each calls fn for the candidates in index order until fn returns false.
+// lazily. Only its id is kept, so each may reuse it.
+type list[T any] struct {
+	t *tx
+
+	// each calls fn for the candidates until fn returns false: in index order, unless there is a key.
 	each       func(descending bool, fn func(T) bool)
 	total      int             // of candidates
 	partial    bool            // each only yields the candidates up to the end of the page; total counts all
@@ -20,7 +25,16 @@ type list[T interface{ forget() }] struct {
 	show       func(T)         // receives the page, in order
 	descending bool            // exactly the reverse of ascending
 	page       page
+
+	// A list that can be sorted, or read in parts, also has these.
+	inIndex func(T) position       // the position in index order
+	withID  func(uint64) (T, bool) // false: there is none for the reader
+	part    *orrerypb.ListPart     // nil: only the page
+	rest    *orrerypb.ListRest     // the answer to part
 }
+
+// maxFollowing bounds the ids that follow a page: they take half a message at most, and 20 MB to sort.
+const maxFollowing = 250_000
 
 // sortKey holds the values that order a record, major one first.
 type sortKey struct {
@@ -29,78 +43,145 @@ type sortKey struct {
 	then   string
 }
 
-func (k sortKey) compare(other sortKey) int {
-	return cmp.Or(cmp.Compare(k.number, other.number), strings.Compare(k.text, other.text), strings.Compare(k.then, other.then))
+// position is the place of a record in a list. The id breaks ties, so that pages never overlap.
+type position struct {
+	sortKey
+	id uint64
 }
 
-// run shows the page and returns the length of the whole list.
-func (l *list[T]) run() (total uint64, err error) {
-	if l.key == nil {
-		return l.runByIndex()
+func (p position) before(other position) bool {
+	switch {
+	case p.number != other.number:
+		return p.number < other.number
+	case p.text != other.text:
+		return p.text < other.text
+	case p.then != other.then:
+		return p.then < other.then
 	}
-	return l.runSorted()
+	return p.id < other.id
 }
 
-// runByIndex decodes only the records on the page, and what the conditions need; without
-// conditions it stops after the page.
-func (l *list[T]) runByIndex() (uint64, error) {
-	n := 0
+// run shows the page, fills in the rest, and returns the length of the whole list.
+func (l *list[T]) run() (total uint64, err error) {
+	if l.part != nil {
+		l.rest = new(orrerypb.ListRest)
+	}
+	if after := l.part.GetAfter(); after != nil {
+		last := position{sortKey{after.Number, after.Text, after.Then}, after.Id}
+		l.keep = slices.Insert(l.keep, 0, func(record T) bool { return l.precedes(last, l.positionOf(record)) })
+	}
+	var n int
+	switch {
+	case len(l.part.GetIds()) > 0:
+		return l.showIDs(l.part.Ids), nil
+	case l.key == nil:
+		n = l.runByIndex()
+	default:
+		n = l.runSorted()
+	}
+	return uint64(n), l.page.check(n)
+}
+
+func (l *list[T]) showIDs(ids []uint64) (shown uint64) {
+	for _, id := range ids {
+		if record, ok := l.withID(id); ok && l.keeps(record) {
+			l.show(record)
+			shown++
+		}
+	}
+	return shown
+}
+
+// wanted returns the page with the records whose ids follow it.
+func (l *list[T]) wanted() page {
+	if l.page.limit == 0 {
+		return l.page
+	}
+	return page{l.page.start, min(l.page.limit, math.MaxInt32) + min(l.part.GetFollowing(), maxFollowing)}
+}
+
+// runByIndex decodes only the records on the page, and what the conditions need. It stops after the wanted records,
+// unless it has to count the others.
+func (l *list[T]) runByIndex() (n int) {
+	wanted, counts := l.wanted(), len(l.keep) > 0 && l.part.GetAfter() == nil
+	var last position
 	l.each(l.descending, func(record T) bool {
 		if !l.keeps(record) {
 			return true
 		}
 		if l.page.has(n) {
 			l.show(record)
+		} else if wanted.has(n) {
+			last = l.inIndex(record)
+			l.rest.Ids = append(l.rest.Ids, last.id)
 		}
 		n++
-		return len(l.keep) > 0 || !l.page.ends(n)
+		return counts || !wanted.ends(n-1)
 	})
-	if len(l.keep) == 0 {
-		n = l.total
-	}
-	return uint64(n), l.page.check(n)
+	l.endRest(last, n)
+	return ifElse(len(l.keep) == 0, l.total, n)
 }
 
-// sortEntry is a record with its position.
-type sortEntry[T any] struct {
-	key      sortKey
-	position int // among the candidates: breaks ties, so that pages never overlap
-	record   T
-}
-
-func (l *list[T]) runSorted() (uint64, error) {
-	var all []sortEntry[T]
-	if len(l.keep) == 0 {
-		all = make([]sortEntry[T], 0, l.total)
-	}
-	l.each(false, func(record T) bool {
-		if l.keeps(record) {
-			all = append(all, sortEntry[T]{key: l.key(record), position: len(all), record: record})
-			record.forget() // the list may be long, and the page is short
+// runSorted keeps only the positions up to the last wanted one.
+func (l *list[T]) runSorted() (n int) {
+	wanted, first := l.wanted(), btree.NewBTreeGOptions(l.precedes, btree.Options{NoLocks: true})
+	var last position // in first
+	l.each(l.descending, func(record T) bool {
+		if !l.keeps(record) {
+			return true
 		}
+		if at, full := l.positionOf(record), wanted.ends(n); !full || l.precedes(at, last) {
+			l.t.spend(workOfLookup)
+			if first.Load(at); full {
+				first.PopMax()
+			}
+			last, _ = first.Max()
+		}
+		n++
 		return true
 	})
-	slices.SortFunc(all, func(a, b sortEntry[T]) int {
-		return cmp.Or(a.key.compare(b.key), cmp.Compare(a.position, b.position))
-	})
-	if l.descending {
-		slices.Reverse(all)
-	}
-	for n := range all {
-		if l.page.has(n) {
-			l.show(all[n].record)
+	i := 0
+	first.Scan(func(at position) bool {
+		if l.t.spend(1); l.page.has(i) {
+			record, _ := l.withID(at.id)
+			l.show(record)
+		} else if wanted.has(i) {
+			l.rest.Ids = append(l.rest.Ids, at.id)
 		}
+		i++
+		return true
+	})
+	n = ifElse(l.partial, l.total, n)
+	l.endRest(last, n)
+	return n
+}
+
+// endRest says where a list of at least n records goes on, if it does.
+func (l *list[T]) endRest(last position, n int) {
+	if len(l.rest.GetIds()) > 0 && l.wanted().ends(n-1) {
+		l.rest.Last = &orrerypb.ListPosition{Number: last.number, Text: last.text, Then: last.then, Id: last.id}
 	}
-	n := len(all)
-	if l.partial {
-		n = l.total
+}
+
+func (l *list[T]) positionOf(record T) position {
+	at := l.inIndex(record)
+	if l.key != nil {
+		at.sortKey = l.key(record)
 	}
-	return uint64(n), l.page.check(n)
+	return at
+}
+
+// precedes reports whether a comes before b in the list.
+func (l *list[T]) precedes(a, b position) bool {
+	if l.descending {
+		return b.before(a)
+	}
+	return a.before(b)
 }
 
 func (l *list[T]) keeps(record T) bool {
 	for _, keep := range l.keep {
-		if !keep(record) {
+		if l.t.spend(workOfVisit); !keep(record) {
 			return false
 		}
 	}

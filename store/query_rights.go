@@ -16,7 +16,10 @@ func (q query) sees(scope string) bool { return q.rights.May(orrery.RoleRead, sc
 func (q query) seesAll() bool          { return q.sees(orrery.AllScopes) }
 
 // hidesJob reports whether the reader may not see a job. A deleted job has no scope.
-func (q query) hidesJob(uid uint64) bool { return !q.seesAll() && !q.sees(q.s.jobIndex.scopes[uid]) }
+func (q query) hidesJob(uid uint64) bool {
+	q.t.spend(workOfVisit)
+	return !q.seesAll() && !q.sees(q.s.jobIndex.scopeOf(uid))
+}
 
 func (x *lazyExecution) visible() bool {
 	return x.q.seesAll() || x.q.sees(peekBytes(x.stored(), executionScope))
@@ -39,13 +42,13 @@ func (s *State) Hides(author *orrerypb.Author, scope string) (hides bool) {
 	return hides
 }
 
-// visibleJobs leaves the jobs that the reader may not see out of an iteration. It reads no records.
-func (q query) visibleJobs(each func(bool, func(*lazyJob) bool)) func(bool, func(*lazyJob) bool) {
+// visibleJobs leaves the jobs that the reader may not see out of an iteration.
+func (q query) visibleJobs(each eachJob) eachJob {
 	if q.seesAll() {
 		return each
 	}
 	return func(descending bool, fn func(*lazyJob) bool) {
-		each(descending, func(j *lazyJob) bool { return !q.sees(q.s.jobIndex.scopes[j.uid]) || fn(j) })
+		each(descending, func(j *lazyJob) bool { return !q.sees(j.row().scopeName()) || fn(j) })
 	}
 }
 
@@ -55,7 +58,7 @@ func (q query) countJobs() (n int) {
 		return q.s.kv.count(nameSpace)
 	}
 	for _, scope := range q.rights.Where(orrery.RoleRead) {
-		n += q.s.jobIndex.inScope[scope]
+		n += q.s.jobIndex.inScope(scope)
 	}
 	return n
 }
@@ -113,7 +116,7 @@ func (q query) maskForecast(f *orrerypb.Forecast) {
 	f.Unmeasured = slices.DeleteFunc(f.Unmeasured, hidden)
 	for i, name := range f.Path {
 		if uid, _ := lookupName(q.t, name); q.hidesJob(uid) {
-			f.Path[i] = foreignJob(q.s.jobIndex.scopes[uid])
+			f.Path[i] = foreignJob(q.s.jobIndex.scopeOf(uid))
 		}
 	}
 }

@@ -547,17 +547,17 @@ func TestPagingIsStable(t *testing.T) {
 // A page costs what it shows: with 10 000 jobs, one of 10 must not read the others.
 func TestAPageDoesNotReadTheOthers(t *testing.T) {
 	s := manyJobs(t, 2_000)
-	first := func(sort string) float64 {
-		req := &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Sort: sort, Limit: 10}}}
-		return testing.AllocsPerRun(1, func() { s.Answer(req) })
+	steps := func(sort string) int {
+		_, cost := stepThrough(beginAnswer(s, requestOf("list_jobs", &orrerypb.ListJobsRequest{Sort: sort, Limit: 10})), 2_000)
+		return cost.steps
 	}
 	for _, sort := range []string{"name", "next"} {
-		if n := first(sort); n > 1_000 {
-			t.Errorf("a page of 10 by %s takes %.0f allocations", sort, n)
+		if n := steps(sort); n > 1 {
+			t.Errorf("a page of 10 by %s takes %d steps", sort, n)
 		}
 	}
-	if n := first("display_name"); n < 2_000 {
-		t.Errorf("a page of 10 by display name takes %.0f allocations: this test has lost its measure", n)
+	if steps("display_name") == 1 {
+		t.Error("a page of 10 by display name takes one step: this test has lost its measure")
 	}
 }
 

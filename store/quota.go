@@ -39,7 +39,7 @@ func (c *transaction) checkQuota(name string, q orrery.Quota, added int64) *orre
 func (s *State) usedOf(t *tx, scope string, q orrery.Quota, at int64) int64 {
 	switch q {
 	case orrery.QuotaJobs:
-		return int64(s.jobIndex.inScope[scope])
+		return int64(s.jobIndex.inScope(scope))
 	case orrery.QuotaRuns:
 		return held(t, orrery.RunsResource(scope))
 	case orrery.QuotaBookings:
@@ -49,16 +49,16 @@ func (s *State) usedOf(t *tx, scope string, q orrery.Quota, at int64) int64 {
 	return t.ledger(tokenTable).since(scope, instant(at+1))
 }
 
-// checkJobQuotas rejects writes that bring more jobs into a scope than its quota allows, or with these more bookings.
-// Only the result counts, so a list can replace jobs of a scope that is full.
+// checkJobQuotas rejects writes that bring more jobs into a scope than its quota allows, or with these more bookings,
+// or more jobs than the cluster has room for. Only the result counts, so a list can replace jobs of a scope that is full.
 func (c *transaction) checkJobQuotas(puts []*orrerypb.PutJob, deletes []*orrerypb.DeleteJob) *orrerypb.Answer {
-	if !c.s.hasTeams() {
+	if !c.s.hasTeams() && int64(c.s.JobCount()+len(puts)) <= c.s.maxJobs {
 		return nil
 	}
-	jobs, bookings := map[string]int64{}, map[string]int64{}
+	jobs, bookings, created := map[string]int64{}, map[string]int64{}, int64(len(puts))
 	leave := func(name string) (waiting int64) {
 		if j := c.jobNamed(name); j != nil {
-			waiting = int64(j.Bookings)
+			waiting, created = int64(j.Bookings), created-1
 			jobs[j.Scope], bookings[j.Scope] = jobs[j.Scope]-1, bookings[j.Scope]-waiting
 		}
 		return waiting
@@ -78,7 +78,7 @@ func (c *transaction) checkJobQuotas(puts []*orrerypb.PutJob, deletes []*orreryp
 			return refused
 		}
 	}
-	return nil
+	return c.checkJobLimit(created, jobs)
 }
 
 // limitsRuns reports whether a scope has a quota of runs.

@@ -107,7 +107,7 @@ func allIDs(t *tx, prefix string) []uint64 {
 // openIDs returns the open executions of a job, oldest first.
 func openIDs(t *tx, uid uint64) []uint64 {
 	ids := allIDs(t, openPrefix(uid))
-	slices.Sort(ids) // those that have followed an edit are under a later version
+	sortInSteps(t, ids) // those that have followed an edit are under a later version
 	return ids
 }
 
@@ -175,6 +175,8 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	R job/<uid>                        JobState
 //	R def/<uid>/<version>              JobRecord: the current version, those of open executions, and recent ones
 //	R exec/<id>                        ExecutionRecord
+//	R slot/<id>/<number>               SlotRecord: of an open execution whose slots take turns
+//	R shelf/<id>                       ExecutionRecord: the large fields of such an execution
 //	R outbox/<parent>/<child uid>      OutboxRow
 //	R tree/<root>                      TreeRecord
 //	R request/<request id>             RequestRecord
@@ -184,6 +186,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	R boot/<member>                    Boot: the last boot of its machine that was handled
 //	R secret/<name>                    SecretRecord
 //	R token/<id>                       TokenRecord
+//	R worker/<name>                    WorkerRecord
 //	R named/<ref>/<version>            NamedRecord; a ref is <kind>/<name>
 //	R walk/<ref>                       the last uid that was examined since the definition changed
 //	R book/<uid>/<key>                 Booking
@@ -218,7 +221,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  wants/<resource>/<turn>          the same, for each resource: the amount
 //	  holds/<resource>/<id>            likewise, executions with a running attempt
 //	  expected/<uid>/<id>              executions that wait for a ping; they are not in ready
-//	  assigned/<id>                    executions with a running attempt
+//	  assigned/<id>                    executions with a running attempt, or a slot whose turn has come
 //	  orphan/<id>                      those of them with an orphaned attempt
 //	  timer/<time>/<id>/<kind>/<slot>  timers of executions, and of jobs by uid: set, for, n
 //	  asked/<issued>/<request id>      requests by age
@@ -228,6 +231,8 @@ const (
 	jobSpace        = "job/"
 	defSpace        = "def/"
 	execSpace       = "exec/"
+	slotSpace       = "slot/"
+	shelfSpace      = "shelf/"
 	outboxSpace     = "outbox/"
 	treeSpace       = "tree/"
 	requestSpace    = "request/"
@@ -237,6 +242,7 @@ const (
 	bootSpace       = "boot/"
 	secretSpace     = "secret/"
 	tokenSpace      = "token/"
+	workerSpace     = "worker/"
 	hashSpace       = "hash/"
 	auditSpace      = "audit/"
 	namedSpace      = "named/"
@@ -325,6 +331,7 @@ func dayKey(start int64) string         { return daySpace + instant(start) }
 func bootKey(member string) string      { return bootSpace + member }
 func secretKey(name string) string      { return secretSpace + name }
 func tokenKey(id uint64) string         { return tokenSpace + number(id) }
+func workerKey(name string) string      { return workerSpace + name }
 func hashKey(hash []byte) string        { return hashSpace + hex.EncodeToString(hash) }
 func nameKey(name string) string        { return nameSpace + name }
 

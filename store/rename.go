@@ -128,7 +128,11 @@ func renameNeed(definition *orrerypb.Job, parsed orrery.Job, from, to string) {
 	}
 	paths, _ := orrery.RenameInPaths(parsed, from, to)
 	for name, path := range paths {
-		definition.Params[name].From = path
+		if name == parsed.Each.Name {
+			definition.Each.From = path
+		} else {
+			definition.Params[name].From = path
+		}
 	}
 }
 

@@ -125,6 +125,21 @@ func renderExecution(x *orrerypb.ExecutionRecord) string {
 	return b.String()
 }
 
+func renderTurns(x *orrerypb.ExecutionRecord) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s, total %d", orrery.State(x.State), x.Total)
+	fact(&b, x.Problem != "", "(%s)", x.Problem)
+	fact(&b, x.Progress.GetStopped(), "stopped")
+	fact(&b, x.Progress.GetHeld() != "", "held for %s", x.Progress.GetHeld())
+	b.WriteString("\n")
+	for _, slot := range x.Slots {
+		fmt.Fprintf(&b, "  #%d %s %s n=%d", slot.Item.GetIndex(), KeyOf(x, slot), orrery.State(slot.State), slot.N)
+		fact(&b, slot.Outcome != 0, "%s", orrery.Outcome(slot.Outcome))
+		b.WriteString("\n")
+	}
+	return b.String()
+}
+
 func renderNotification(n *orrerypb.Notification) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d: %s %s %d %s", n.Id, n.Kind, n.Job, n.Execution, orrery.Outcome(n.Outcome))

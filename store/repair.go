@@ -91,22 +91,16 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 	x.Repairs, x.Author, x.RequestId, x.DueNs, x.Date = old.Id, c.author, request, old.DueNs, old.Date
 	x.Root, x.Parent, x.Parents, x.Given, x.Inherited = old.Root, old.Parent, c.currentParents(c.job(old.Uid), old.Parents), old.Given, old.Inherited
 	x.Members, x.ByMember, x.Carried = old.Members, old.ByMember, old.Carried
+	x.Rerun, x.ByIndex = old.Rerun, old.ByIndex
+	if len(x.Rerun) > 0 {
+		x.Total = old.Total
+	}
 	if c.raisedTo(versionRepairPrefers) {
 		x.Prefers, x.SeenBy = old.Prefers, old.SeenBy
 	}
 	pinned := len(old.Members) > 0 || runsOnSeveral(x.def, old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseBoot
 	if pinned && len(old.Slots) > 0 && !c.s.knobs["repair-reruns-all"] {
-		x.Members, x.Carried = nil, map[string]*orrerypb.Values{}
-		for _, slot := range old.Slots {
-			if slot.Outcome != uint32(orrery.OutcomeSucceeded) && !slices.Contains(x.Members, slot.Member) {
-				x.Members = append(x.Members, slot.Member)
-			}
-		}
-		for member, results := range resultsByMember(old.ExecutionRecord) {
-			if !slices.Contains(x.Members, member) {
-				x.Carried[member] = results
-			}
-		}
+		c.rerunFailed(x, old.ExecutionRecord)
 	}
 	c.followRepair(old, x)
 	if old.RepairedBy = x.Id; !old.gone {
@@ -123,9 +117,29 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 	return x
 }
 
+// rerunFailed limits a repair to the members or items that have not succeeded, and carries the results of the others over.
+func (c *transaction) rerunFailed(x *execution, old *orrerypb.ExecutionRecord) {
+	x.Members, x.Rerun, x.Carried = nil, nil, resultsByKey(old)
+	again := map[string]bool{}
+	for i, slot := range old.Slots {
+		key := KeyOf(old, slot)
+		if slot.Outcome == uint32(orrery.OutcomeSucceeded) || again[key] {
+			continue
+		}
+		again[key] = true
+		delete(x.Carried, key)
+		if !old.Progress.GetItems() {
+			x.Members = append(x.Members, slot.Member)
+		}
+		if index, total := PositionOf(old, i, slot.Item); c.raisedTo(versionFanOut) && (total > 1 || slot.Item != nil) {
+			x.Rerun, x.Total = append(x.Rerun, &orrerypb.Item{Index: index, Text: slot.Item.GetText()}), total
+		}
+	}
+}
+
 // markDone closes a repair as succeeded.
 func (c *transaction) markDone(x, old *execution, command *orrerypb.Repair) {
-	x.Marked, x.Members, x.Carried = true, nil, nil
+	x.Marked, x.Members, x.Rerun, x.Carried = true, nil, nil, nil
 	x.Results, x.SealedResults = MarkedResults(old.ExecutionRecord, command)
 	c.emitCreated(x)
 	c.close(x, orrery.OutcomeSucceeded, orrery.ReasonNone)

@@ -69,6 +69,9 @@ func (s *State) Lined(after orrery.ExecutionID, limit int) []JobExecution {
 func appendUses(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 	for name, n := range usesOf(x, def) {
 		if isRunning(x) {
+			if x.Progress.GetItems() {
+				n = min(n, math.MaxInt64/2/orrery.MaxItems) * int64(x.Progress.Running)
+			}
 			keys = append(keys, indexKey{holdsPrefix(name) + number(x.Id), number(uint64(n))})
 		} else if x.Ready {
 			keys = append(keys, indexKey{wantsPrefix(name) + number(uint64(TurnOf(x.Rank, orrery.ExecutionID(x.Id)))), number(uint64(n))})
@@ -86,10 +89,13 @@ func held(t *tx, name string) (n int64) {
 	return n
 }
 
-// fits reports whether an execution has the cluster's resources that it uses, or can get them.
+// fits reports whether an execution has the cluster's resources that it uses, or can get them. Each item needs its own.
 func (c *transaction) fits(x *execution) bool {
+	if isRunning(x.ExecutionRecord) && !x.Progress.GetItems() {
+		return true
+	}
 	for name, n := range usesOf(x.ExecutionRecord, x.def) {
-		if capacity, ok := c.s.catalog.Capacity(name); ok && !isRunning(x.ExecutionRecord) && held(c.t, name)+n > capacity {
+		if capacity, ok := c.s.catalog.Capacity(name); ok && held(c.t, name)+n > capacity {
 			return c.s.knobs["ignore-capacity"]
 		}
 	}

@@ -21,6 +21,7 @@ const (
 	WayProxy         = "proxy"         // by a proxy that vouches for a person
 	WayPipeline      = "pipeline"      // by the ID token of a CI system
 	WayKey           = "key"           // by the key of a job, which allows only to run or ping that
+	WayWorker        = "worker"        // by the key of a remote worker, which allows only to book its files
 )
 
 // allRights are the rights of the cluster's own actors.
@@ -42,6 +43,11 @@ func (s *State) grantsOf(t *tx, author *orrerypb.Author, at int64) ([]*orrerypb.
 			return nil, orrery.Errorf(orrery.Forbidden, "the token of the proxy has expired or was revoked")
 		}
 		return s.grantsOfPerson(author.Who, author.Groups), nil
+	case WayWorker:
+		if w := loadWorker(t, author.Who); isMember(w) && w.Admission == author.Token {
+			return []*orrerypb.Grant{{Scope: w.Scope, Role: uint32(orrery.RoleRun)}}, nil // of which permitWorker leaves little
+		}
+		return nil, orrery.Errorf(orrery.Forbidden, "worker %s was removed", author.Who)
 	case WayPipeline:
 		return s.catalog.grantsOfPipelines(author.Pipelines)
 	case WayToken, WayLogin:
@@ -49,6 +55,8 @@ func (s *State) grantsOf(t *tx, author *orrerypb.Author, at int64) ([]*orrerypb.
 		switch {
 		case token == nil || token.ExpiresNs <= at:
 			return nil, orrery.Errorf(orrery.Forbidden, "the %s has expired or was revoked", author.Way)
+		case token.Worker && token.Role == 0:
+			return nil, nil
 		case token.Scope == "":
 			return s.grantsOfPerson(token.Name, token.Groups), nil
 		}
@@ -81,6 +89,9 @@ func (c *transaction) authorize(command *orrerypb.Command) *orrerypb.Answer {
 		c.author = proto.CloneOf(c.author)
 		c.author.Person, c.author.Pipelines = c.personOfAuthor(), nil
 		c.author.Admin, c.author.Groups = c.rights.May(orrery.RoleAdmin, orrery.AllScopes), nil
+	}
+	if c.author.Way == WayWorker {
+		return refusal(c.permitWorker(command))
 	}
 	return refusal(c.permit(command))
 }
@@ -158,6 +169,10 @@ func (c *transaction) permit(command *orrerypb.Command) (err error) {
 		return c.checkRole(orrery.RoleWrite, "", nil)
 	case *orrerypb.Command_WriteToken:
 		return c.permitToken(body.WriteToken)
+	case *orrerypb.Command_WriteWorker:
+		if body.WriteWorker.GetAdmit() != nil {
+			return nil // it needs a token without a role, and checks that itself
+		}
 	case *orrerypb.Command_Note:
 		if body.Note.Action == ActionTestJob {
 			return c.checkRole(orrery.RoleWrite, body.Note.Scope, nil)
@@ -291,6 +306,8 @@ func (c *transaction) permitToken(command *orrerypb.WriteToken) error {
 		return orrery.Errorf(orrery.Forbidden, "tokens protect nothing while callers need none: add an api-token with the role admin to the configuration, and use that")
 	case way == WayToken, way == WayPipeline:
 		return orrery.Errorf(orrery.Forbidden, "a token of the cluster cannot create others: log in, or use a token of the configuration")
+	case token.Worker && c.raisedTo(versionWorkers) && !c.author.Admin:
+		return orrery.Errorf(orrery.Forbidden, "a token for workers decides where the jobs of a scope run, so it needs the role admin in the whole cluster (scope *)")
 	default:
 		return c.checkRole(orrery.RoleAdmin, token.Scope, nil)
 	}

@@ -76,12 +76,13 @@ func (c *transaction) confine(job *orrerypb.Job, secrets []string, definition *o
 func (c *transaction) jobsIn(scope string) []uint64 {
 	c.flush() // updates the index
 	var uids []uint64
-	for uid, its := range c.s.jobIndex.scopes {
-		if its == scope {
+	wanted := c.s.jobIndex.inScope(scope)
+	c.s.jobIndex.rows.each(false, func(uid uint64, row *jobRow) bool {
+		if c.t.spend(1); row.scope != nil && *row.scope == scope {
 			uids = append(uids, uid)
 		}
-	}
-	slices.Sort(uids)
+		return len(uids) < wanted
+	})
 	return uids
 }
 
@@ -147,6 +148,11 @@ func (c *transaction) checkEmpty(scope string) *orrerypb.Answer {
 			left = append(left, "token "+token.Name)
 		}
 	}
+	for _, w := range findWorkers(c.t, "") {
+		if isMember(w) && w.Scope == scope {
+			left = append(left, "worker "+w.Name)
+		}
+	}
 	if len(left) > 0 && scope != orrery.AllScopes { // the scope * exists without a definition
 		return refuse(orrery.Conflict, "scope %q still has %s; move or remove them first", scope, joinNames(left))
 	}
@@ -157,8 +163,7 @@ func (c *transaction) checkEmpty(scope string) *orrerypb.Answer {
 // access does not return. Scopes that only the backup has keep confining their jobs, but give no roles. An
 // empty cluster takes the backup's scopes and tokens, but not its logins; the result lists those tokens.
 func (s *State) keepAccess(as Raised) (revived []string) {
-	now := as.Work.catalog
-	empty := as.Above.UID == 0 && as.Work.lastToken == 0 && !now.Scoped()
+	now, empty := as.Work.catalog, as.replacesEmpty()
 	s.kv.update(func(t *tx) {
 		c := newTransaction(s, t)
 		c.at = as.Floor.UnixNano()
@@ -175,6 +180,9 @@ func (s *State) keepAccess(as Raised) (revived []string) {
 		}
 		if now.Scoped() || len(as.Work.tokens) > 0 {
 			c.raiseVersion(&orrerypb.RaiseVersion{Version: versionScopes}) // all servers offer it
+		}
+		if len(as.Work.workers) > 0 || slices.ContainsFunc(as.Work.tokens, (*orrerypb.TokenRecord).GetWorker) {
+			c.raiseVersion(&orrerypb.RaiseVersion{Version: versionWorkers}) // likewise
 		}
 		c.meta.LastToken = max(c.meta.LastToken, as.Work.lastToken)
 		for _, token := range as.Work.tokens {

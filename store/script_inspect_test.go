@@ -139,6 +139,9 @@ func (s *script) inspect(verb string, o options) string {
 				return true
 			})
 		})
+	case "slots": // of an execution that takes turns
+		get := &orrerypb.GetExecutionRequest{Id: parseUint(o.rest[0])}
+		b.WriteString(renderTurns(s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: get}}).Executions[0]))
 	case "values":
 		get := &orrerypb.GetExecutionRequest{Id: parseUint(o.rest[0])}
 		for _, v := range s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: get}}).Values {

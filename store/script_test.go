@@ -163,14 +163,14 @@ func (s *script) check() (printed string) {
 	}
 }
 
-// pairsOf reads an option of the form name:value,name:value.
+// pairsOf reads an option of the form name:value,name:value. A value has ; for a comma.
 func pairsOf(o options, key string) (pairs map[string]string) {
 	for _, pair := range splitList(o.text(key, "")) {
 		if pairs == nil {
 			pairs = map[string]string{}
 		}
 		name, value, _ := strings.Cut(pair, ":")
-		pairs[name] = value
+		pairs[name] = strings.ReplaceAll(value, ";", ",")
 	}
 	return pairs
 }
@@ -269,7 +269,7 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		}}}}}
 	case "done":
 		return &orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{
-			Attempt: s.attemptOf(o), Result: resultOf(o),
+			Attempt: s.attemptOf(o), Result: resultOf(o), Member: o.text("sender", ""),
 		}}}}}
 	case "lost":
 		return &orrerypb.Command{Body: &orrerypb.Command_Lost{Lost: &orrerypb.Lost{Items: []*orrerypb.LostItem{{
@@ -279,6 +279,8 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		return &orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
 			Execution: parseUint(o.rest[0]), Reason: o.text("reason", "user"),
 		}}}
+	case "release":
+		return &orrerypb.Command{Body: &orrerypb.Command_Release{Release: &orrerypb.Release{Execution: parseUint(o.rest[0])}}}
 	case "orphan":
 		return &orrerypb.Command{Body: &orrerypb.Command_MarkOrphan{MarkOrphan: &orrerypb.MarkOrphan{Attempt: s.attemptOf(o), Undo: o.flag("undo")}}}
 	case "rerun-early":
@@ -309,6 +311,15 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		return writeNamed(o, wire.FromPause(p), &orrerypb.WriteNamed{Resume: verb == "resume"})
 	case "resource": // a name and its capacity
 		return writeNamed(o, wire.FromResource(orrery.Resource{Name: o.rest[0], Capacity: int64(parseUint(o.rest[1]))}), &orrerypb.WriteNamed{})
+	case "worker-token": // its name, which is also the value of its tag site
+		return writeToken(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: &orrerypb.TokenRecord{
+			Name: o.rest[0], Hash: sha256Of(o.rest[0]), Worker: true, Scope: o.text("scope", "*"), Tags: map[string]string{"site": o.rest[0]}, ExpiresNs: ns(s.now + time.Hour),
+		}}})
+	case "admit": // a worker and its key
+		admit := &orrerypb.AdmitWorker{Name: o.rest[0], KeyHash: sha256Of(o.rest[1]), NameTaken: o.has("taken")}
+		return &orrerypb.Command{Body: &orrerypb.Command_WriteWorker{WriteWorker: &orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Admit{Admit: admit}}}}
+	case "remove-worker":
+		return &orrerypb.Command{Body: &orrerypb.Command_WriteWorker{WriteWorker: &orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Remove{Remove: o.rest[0]}}}}
 	case "book": // a job and a key
 		return &orrerypb.Command{Body: &orrerypb.Command_Book{Book: &orrerypb.Book{Base: s.base(o), Paused: o.flag("paused"), Request: &orrerypb.BookRequest{
 			Name: o.rest[0], Key: o.rest[1], AtNs: o.instant("at"), Source: o.text("source", ""), Member: o.text("on", ""), NeedsRoom: o.flag("needs-room"),
@@ -392,6 +403,12 @@ func writeNamed(o options, named *orrerypb.Named, write *orrerypb.WriteNamed) *o
 
 // authorOf parses by=<name>; a trailing ! marks an admin. Without it there is no author.
 func authorOf(o options) *orrerypb.Author {
+	if o.has("worker") { // the first that the first token has admitted
+		return &orrerypb.Author{Way: WayWorker, Who: o.at["worker"], Token: 2}
+	}
+	if o.has("token") {
+		return &orrerypb.Author{Way: WayToken, Token: parseUint(o.at["token"])}
+	}
 	if !o.has("by") {
 		return nil
 	}
@@ -496,6 +513,13 @@ func jobOf(name string, o options) *orrerypb.Job {
 	if o.has("scope") {
 		j.Metadata = map[string]string{orrery.ScopeKey: o.at["scope"]}
 	}
+	if o.has("each") { // a list
+		j.Each = orrery.Each{Name: "item", List: splitList(o.at["each"])}
+	} else if o.has("each_from") {
+		j.Each = orrery.Each{Name: "item", From: o.at["each_from"]}
+	}
+	j.Each.Shards, j.StopAfter = int(o.number("shards", 0)), int(o.number("stop_after", 0))
+	j.Parallel, _ = orrery.ParseParallel(o.at["parallel"])
 	j.PauseAfter = int(o.number("pause_after", 0))
 	j.Needs, j.WaitFor = needsOf(o.text("needs", "")), needsOf(o.text("waits", ""))
 	return wire.FromJob(j)
@@ -610,7 +634,7 @@ func slotsOf(o options) []*orrerypb.SlotAssignment {
 func (s *script) attemptOf(o options) *orrerypb.AttemptRef {
 	ref := &orrerypb.AttemptRef{Execution: parseUint(o.rest[0]), Slot: uint32(o.number("slot", 0))}
 	s.state.kv.view(func(t *tx) {
-		x := loadExecution(t, ref.Execution)
+		x := whole(t, loadExecution(t, ref.Execution))
 		if x == nil || int(ref.Slot) >= len(x.Slots) {
 			return
 		}

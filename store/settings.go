@@ -175,20 +175,22 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		x := c.execution(id)
 		move(&x.CreatedNs)
 		move(&x.ReleasedNs)
+		move(&x.ReadyNs)
 		if c.raisedTo(versionGate) {
 			move(&x.StartedNs) // see lacksMemberSince
 		}
-		if c.raisedTo(versionGate) && len(x.Slots) == 0 && x.DueNs > x.CreatedNs {
+		if c.raisedTo(versionGate) && !hasSlots(x.ExecutionRecord) && x.DueNs > x.CreatedNs {
 			x.Revision++ // see startWithin
 		}
 		if x.Watch != nil {
 			move(&x.Watch.SetNs)
 		}
-		for _, slot := range x.Slots {
+		for i, slot := range c.slots(x) {
 			move(&slot.BackoffSetNs)
 			if a := lastAttempt(slot); a != nil && c.raisedTo(versionFiredOnce) && slot.State == uint32(orrery.StateRunning) && x.Elsewhere {
 				move(&a.Result.StartedNs) // its run time is the difference of two stamps
 			}
+			c.saveSlot(x, i)
 		}
 		c.save(x)
 	}

@@ -164,7 +164,7 @@ func (c *transaction) hasRoomForPause(scope string) bool {
 func (s *State) watchesByScope(t *tx) map[string]int64 {
 	n := map[string]int64{}
 	t.scan(watchSpace, "", func(key, _ string) bool {
-		n[s.jobIndex.scopes[parseNumber(key[len(watchSpace):][:16])]]++
+		n[s.jobIndex.scopeOf(parseNumber(key[len(watchSpace):][:16]))]++
 		return true
 	})
 	return n
@@ -176,7 +176,7 @@ func (s *State) backfillsByScope(t *tx) (open, ended map[string][]uint64) {
 	open, ended = map[string][]uint64{}, map[string][]uint64{}
 	for _, id := range allIDs(t, backfillSpace) {
 		b := loadBackfill(t, id)
-		if team := s.teamOf(s.jobIndex.scopes[b.Jobs[0].Uid]); b.Open > 0 {
+		if team := s.teamOf(s.jobIndex.scopeOf(b.Jobs[0].Uid)); b.Open > 0 {
 			open[team] = append(open[team], id)
 		} else {
 			ended[team] = append(ended[team], id)

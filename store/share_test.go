@@ -33,7 +33,7 @@ func (s *script) within(change func(c *transaction)) {
 // owned counts the rows of a table by reading all of them.
 func (s *script) owned(of *table, owner string) (n int64) {
 	s.state.kv.view(func(t *tx) {
-		if a := newLedger(t, of).accounts[owner]; a != nil {
+		if a := freshLedger(t, of).accounts[owner]; a != nil {
 			n = a.rows
 		}
 	})

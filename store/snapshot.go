@@ -10,6 +10,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/klauspost/compress/s2"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -31,6 +32,7 @@ type Snapshot struct {
 	whole   orrerypb.SnapshotTrailer // the state when the snapshot was opened
 	written orrerypb.SnapshotTrailer // what was written so far
 	body    []byte                   // memory for the next chunk
+	chunks  chunkWriter
 	begun   bool
 	ended   bool
 
@@ -43,7 +45,7 @@ type Snapshot struct {
 func (s *State) Snapshot() *Snapshot {
 	p := &Snapshot{
 		cut:    s.kv.cut(),
-		header: &orrerypb.SnapshotHeader{Format: snapshotFormat, Index: s.index, Term: s.term},
+		header: &orrerypb.SnapshotHeader{Format: s.snapshotFormat(), Index: s.index, Term: s.term},
 		whole:  orrerypb.SnapshotTrailer{Records: uint64(s.kv.len()), Hash: s.kv.hash()},
 	}
 	p.mutate(s.knobs)
@@ -53,7 +55,7 @@ func (s *State) Snapshot() *Snapshot {
 // Index returns the index of the last entry in the snapshot.
 func (p *Snapshot) Index() uint64 { return p.header.Index }
 
-// Next returns the next piece, of about max bytes: only its last record may exceed them. last
+// Next returns the next piece, with about max bytes of records: only its last record may exceed them. last
 // means that there are no more. It panics if the written records do not match the state,
 // because the log before a snapshot is discarded.
 func (p *Snapshot) Next(max int) (piece []byte, last bool) {
@@ -66,7 +68,7 @@ func (p *Snapshot) Next(max int) (piece []byte, last bool) {
 	}
 	done := p.records(min(max, maxPiece))
 	if len(p.body) > 0 {
-		piece = appendFrame(slices.Grow(piece, len(p.body)+64), frameChunk, p.body)
+		piece = p.chunks.append(piece, p.header.Format, p.body)
 	}
 	if !done {
 		return piece, false
@@ -120,10 +122,36 @@ func (p *Snapshot) Close() {
 	p.cut.close()
 }
 
-// snapshotFormat is the format that this build writes, and the newest that it reads. In every
-// future format, the first frame must stay a header, so that older builds can report the
-// format.
-const snapshotFormat = 1
+// The formats of snapshots. In every future format, the first frame must stay a header, so that older builds can
+// report the format.
+const (
+	formatPlain  = 1
+	formatPacked = 2 // each chunk is a block of S2
+
+	snapshotFormat = formatPacked // the newest
+)
+
+// packedFrom is the number of records from which a state is packed, to about a fifth. A smaller one has some megabytes.
+const packedFrom = 50_000
+
+// snapshotFormat returns the format to write: one that every server of the cluster reads.
+func (s *State) snapshotFormat() uint32 {
+	if s.meta.Version >= versionPacked && s.kv.len() >= packedFrom {
+		return formatPacked
+	}
+	return formatPlain
+}
+
+// chunkWriter frames chunks, and keeps its memory for the next.
+type chunkWriter struct{ packed []byte }
+
+func (w *chunkWriter) append(b []byte, format uint32, chunk []byte) []byte {
+	if format == formatPacked {
+		w.packed = s2.Encode(w.packed[:cap(w.packed)], chunk)
+		chunk = w.packed
+	}
+	return appendFrame(slices.Grow(b, len(chunk)+64), frameChunk, chunk)
+}
 
 // The kinds of frames, in order: one header, any number of chunks, one trailer.
 const (
@@ -267,6 +295,8 @@ type snapshotReader struct {
 	header  orrerypb.SnapshotHeader
 	last    string // last key read
 	records uint64
+
+	unpacked []byte // memory for the next chunk
 }
 
 func (in *snapshotReader) run() error {
@@ -311,15 +341,32 @@ func (in *snapshotReader) readHeader() error {
 	return nil
 }
 
-func (in *snapshotReader) chunk(body []byte) error {
-	var c orrerypb.SnapshotChunk
-	if err := proto.Unmarshal(body, &c); err != nil {
-		return in.frames.invalid("invalid chunk: %v", err)
+// decodeChunk returns a chunk with as many keys as values.
+func (in *snapshotReader) decodeChunk(body []byte) (c *orrerypb.SnapshotChunk, err error) {
+	if in.header.Format == formatPacked {
+		if n, _ := s2.DecodedLen(body); n > maxFrame { // Decode reports other damage
+			return nil, in.frames.invalid("chunk is longer than %d bytes", maxFrame)
+		}
+		in.unpacked, err = s2.Decode(in.unpacked[:cap(in.unpacked)], body)
+		body = in.unpacked
+	}
+	if c = new(orrerypb.SnapshotChunk); err == nil {
+		err = proto.Unmarshal(body, c)
+	}
+	if err != nil {
+		return nil, in.frames.invalid("invalid chunk: %v", err)
 	}
 	if len(c.Keys) != len(c.Values) {
-		return in.frames.invalid("chunk has %d keys but %d values", len(c.Keys), len(c.Values))
+		return nil, in.frames.invalid("chunk has %d keys but %d values", len(c.Keys), len(c.Values))
 	}
-	var err error
+	return c, nil
+}
+
+func (in *snapshotReader) chunk(body []byte) error {
+	c, err := in.decodeChunk(body)
+	if err != nil {
+		return err
+	}
 	in.into.update(func(t *tx) {
 		for i := range c.Keys {
 			key := string(c.Keys[i])
@@ -369,6 +416,7 @@ var recordTypes = map[string]proto.Message{
 	execSpace: (*orrerypb.ExecutionRecord)(nil), outboxSpace: (*orrerypb.OutboxRow)(nil), treeSpace: (*orrerypb.TreeRecord)(nil),
 	requestSpace: (*orrerypb.RequestRecord)(nil), noteSpace: (*orrerypb.Notification)(nil), secretSpace: (*orrerypb.SecretRecord)(nil),
 	auditSpace: (*orrerypb.AuditRecord)(nil), namedSpace: (*orrerypb.NamedRecord)(nil), bookingSpace: (*orrerypb.Booking)(nil), backfillSpace: (*orrerypb.BackfillRecord)(nil),
+	slotSpace: (*orrerypb.SlotRecord)(nil), shelfSpace: (*orrerypb.ExecutionRecord)(nil),
 	droppedSpace: (*orrerypb.DroppedWrite)(nil), archiveSpace: (*orrerypb.ArchiveRow)(nil),
 }
 
@@ -383,6 +431,7 @@ func Rewrite(w io.Writer, r io.Reader, change func(record []byte, is protoreflec
 		return err
 	}
 	var whole orrerypb.SnapshotTrailer
+	var chunks chunkWriter
 	for {
 		kind, body, err := in.frames.read()
 		if err != nil {
@@ -392,9 +441,9 @@ func Rewrite(w io.Writer, r io.Reader, change func(record []byte, is protoreflec
 			_, err := w.Write(appendFrame(nil, frameTrailer, wire.Marshal(&whole)))
 			return err
 		}
-		var c orrerypb.SnapshotChunk
-		if err := proto.Unmarshal(body, &c); err != nil || len(c.Keys) != len(c.Values) {
-			return in.frames.invalid("invalid chunk: %v", err)
+		c, err := in.decodeChunk(body)
+		if err != nil {
+			return err
 		}
 		changed := make([]byte, 0, len(body))
 		for i, key := range c.Keys {
@@ -406,7 +455,7 @@ func Rewrite(w io.Writer, r io.Reader, change func(record []byte, is protoreflec
 			changed = protowire.AppendBytes(protowire.AppendTag(changed, 1, protowire.BytesType), key)
 			changed = protowire.AppendBytes(protowire.AppendTag(changed, 2, protowire.BytesType), c.Values[i])
 		}
-		if _, err := w.Write(appendFrame(nil, frameChunk, changed)); err != nil {
+		if _, err := w.Write(chunks.append(nil, in.header.Format, changed)); err != nil {
 			return err
 		}
 	}

@@ -249,7 +249,7 @@ func trailer(records ...string) *orrerypb.SnapshotTrailer {
 }
 
 func TestRestoreRefuses(t *testing.T) {
-	header := &orrerypb.SnapshotHeader{Format: snapshotFormat, Index: 1}
+	header := &orrerypb.SnapshotHeader{Format: formatPlain, Index: 1}
 	later := string(marshal(&orrerypb.StateMeta{Version: Version + 1}))
 	for name, test := range map[string]struct {
 		snapshot []byte
@@ -261,8 +261,8 @@ func TestRestoreRefuses(t *testing.T) {
 		"a length that no writer writes": {protowire.AppendVarint(nil, 1<<30),
 			"at byte 0: frame is longer than 268435456 bytes"},
 		"a length that lies": {append(protowire.AppendVarint(nil, 1<<27), 1), "at byte 0: the snapshot is truncated"},
-		"a later format": {frames(&orrerypb.SnapshotHeader{Format: 2}),
-			"at byte 0: snapshot format 2, this version reads up to 1"},
+		"a later format": {frames(&orrerypb.SnapshotHeader{Format: 3}),
+			"at byte 0: snapshot format 3, this version reads up to 2"},
 		"no format":        {frames(&orrerypb.SnapshotHeader{Index: 1}), "at byte 0: snapshot format 0"},
 		"no header":        {frames(trailer()), "at byte 0: frame of kind 3, want the header (1)"},
 		"two headers":      {frames(header, header), "at byte 10: frame of kind 1, want a chunk (2) or the trailer (3)"},

@@ -160,6 +160,23 @@ func (c *transaction) keepSpan(x *execution, how orrery.Outcome, result *orreryp
 	}
 }
 
+// keepUsualItems records how many items an execution had, and how long they ran. Its span covers them all, and so
+// depends on parallel and on the members.
+func (c *transaction) keepUsualItems(j *job, x *execution) {
+	var sum, n int64
+	for _, slot := range c.slots(x) {
+		if result := lastAttempt(slot).GetResult(); result.GetStartedNs() != 0 && slot.Outcome != uint32(orrery.OutcomeCancelled) {
+			sum, n = sum+max(result.FinishedNs-result.StartedNs, 0), n+1
+		}
+	}
+	mean := j.UsualItems.GetMeanNs()
+	if n > 0 {
+		mean = sum / n
+	}
+	j.UsualItems = &orrerypb.UsualItems{Count: x.Progress.Slots, MeanNs: mean}
+	c.saveJob(j)
+}
+
 // SpansWithout returns the histogram without one attempt that ran for d, or nil if that was the only
 // one. Once counts have been halved it is an estimate. It returns s if no such attempt is counted.
 func SpansWithout(s *orrerypb.Spans, d time.Duration) *orrerypb.Spans {

@@ -12,6 +12,7 @@ package store
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -35,6 +36,7 @@ type State struct {
 	catalog         *Catalog
 	holdCache       holdCache
 	maxBookings     int                   // MaxBookings, except in tests
+	maxJobs         int64                 // MaxJobs, likewise
 	archiveLimits   archiveLimits         // see [State.LimitArchive]
 	knobs           map[string]bool       // rules that are broken on purpose
 	applied         uint64                // commands since Open; only for the knob "diverge"
@@ -55,6 +57,8 @@ type State struct {
 	// jobIndex caches properties of jobs, and endCounts counts recent outcomes. Both are derived too.
 	jobIndex  jobIndex
 	endCounts endCounts
+
+	readings []*Reading // that are not closed
 }
 
 // Open returns an empty in-memory state that offers Version. Close it, or a goroutine leaks.
@@ -71,7 +75,7 @@ func OpenBare() *State {
 
 // adopt makes records the content of the state, as of the given entry.
 func (s *State) adopt(records *kv, index, term uint64) {
-	s.kv, s.index, s.term, s.maxBookings = records, index, term, MaxBookings
+	s.kv, s.index, s.term, s.maxBookings, s.maxJobs = records, index, term, MaxBookings, MaxJobs
 	s.versions.clear()
 	s.unsuccessful, s.jobIndex, s.endCounts = btree.Set[uint64]{}, jobIndex{}, endCounts{}
 	records.view(func(t *tx) {
@@ -89,17 +93,21 @@ func (s *State) adopt(records *kv, index, term uint64) {
 		j := new(orrerypb.JobState)
 		t.scan(jobSpace, "", func(_, value string) bool {
 			decode(value, j)
-			s.jobIndex.update(j)
+			s.jobIndex.update(t, j)
 			if s.jobIndex.failing.Contains(j.Uid) {
 				s.jobIndex.streaks.recall(t, j)
 			}
 			return true
 		})
 	})
+	s.prepareLedgers(math.MaxInt)
 }
 
 // Close releases the memory. The state must not be used afterwards.
 func (s *State) Close() error {
+	for len(s.readings) > 0 {
+		s.readings[0].Close()
+	}
 	s.endTwin()
 	return s.kv.close()
 }
@@ -172,6 +180,7 @@ func (s *State) Apply(index, term uint64, e *orrerypb.Entry) ([]*orrerypb.Answer
 		}
 		return answers, nil
 	}
+	s.prepareLedgers(ledgerStep)
 	if s.needsTwin(e) {
 		s.beginTwin()
 	}

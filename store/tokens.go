@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"slices"
 	"time"
@@ -140,21 +141,26 @@ func (c *transaction) createToken(request *orrerypb.TokenRecord) *orrerypb.Answe
 
 func (c *transaction) checkToken(t *orrerypb.TokenRecord) error {
 	_, taken := c.t.get(hashKey(t.GetHash()))
+	forWorkers := t.GetWorker() && c.raisedTo(versionWorkers)
 	switch role := orrery.Role(t.GetRole()); {
 	case len(t.GetHash()) != sha256.Size || taken:
 		return orrery.Invalidf("token: expected the SHA-256 of a new token")
 	case t.ExpiresNs <= c.at || t.ExpiresNs > c.at+int64(orrery.MaxTokenLife):
 		return orrery.Invalidf("expires: expected a time in the future, at most a year ahead")
+	case forWorkers && (t.Scope == "" || t.Role != 0):
+		return orrery.Invalidf("token %q: for workers, expected a scope and no other role", t.Name)
 	case t.Scope == "" && (t.Name == "" || t.Role != 0 || t.Proxy || proto.Size(t) > maxTokenBytes):
 		return orrery.Invalidf("login: expected a person, without a role, and at most %d bytes of groups", maxTokenBytes)
 	case t.Scope == "":
 		return nil
-	case t.Role == 0 || t.Role > uint32(orrery.RoleAdmin) || len(t.Groups) > 0:
+	case t.Role == 0 && !forWorkers || t.Role > uint32(orrery.RoleAdmin) || len(t.Groups) > 0:
 		return orrery.Invalidf("token %q: expected the role ping, read, run, write or admin, and no groups", t.Name)
 	case t.Proxy && (t.Scope != orrery.AllScopes || role != orrery.RoleAdmin):
 		return orrery.Invalidf("token %q: the role proxy is worth admin in the whole cluster, and takes no scope", t.Name)
 	case t.Scope != orrery.AllScopes && c.s.catalog.Scope(t.Scope) == nil:
 		return orrery.Invalidf("token %q: scope %q is not defined: define it first, with orrery job apply", t.Name, t.Scope)
+	case forWorkers:
+		return cmp.Or(orrery.CheckTokenName(t.Name), orrery.CheckWorkerTags(t.Tags))
 	}
 	return orrery.CheckTokenName(t.Name)
 }

@@ -58,6 +58,9 @@ type execution struct {
 	share       share // its contribution to the job's counters
 	counted     int64 // its bytes in the history
 	dirty, gone bool
+
+	stored     map[int]*storedSlot // its slots with records of their own, as far as they were read
+	dirtySlots []*storedSlot
 }
 
 func newTransaction(s *State, t *tx) *transaction {
@@ -237,7 +240,7 @@ func (c *transaction) undo() {
 			if j == nil {
 				j = &orrerypb.JobState{Uid: uid, Deleted: true}
 			}
-			s.jobIndex.update(j)
+			s.jobIndex.update(t, j)
 		}
 	})
 }
@@ -252,6 +255,7 @@ func (c *transaction) flush() {
 		if x.gone {
 			continue
 		}
+		c.flushSlots(x)
 		value := encode(x.ExecutionRecord)
 		if x.closed() {
 			c.meta.HistoryBytes += int64(len(value)) - x.counted
@@ -270,7 +274,7 @@ func (c *transaction) flush() {
 		if !j.gone {
 			c.t.put(jobKey(j.Uid), encode(j.JobState))
 		}
-		c.s.jobIndex.update(j.JobState)
+		c.s.jobIndex.update(c.t, j.JobState)
 	}
 	c.dirtyExecutions, c.dirtyJobs = c.dirtyExecutions[:0], c.dirtyJobs[:0]
 	c.flushDay()

@@ -54,10 +54,15 @@ func (q query) trial(req *orrerypb.TrialRequest, author *orrerypb.Author) (all [
 	if all == nil && !req.Partial {
 		try("", "", &orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}, func() *orrerypb.Answer { return c.checkList(list) })
 	}
-	for _, scope := range slices.Sorted(maps.Keys(req.JobsAdded)) {
-		if refused := c.checkQuota(scope, orrery.QuotaJobs, req.JobsAdded[scope]); refused != nil && q.sees(scope) && len(all) < maxObjections {
+	added := maps.Clone(req.JobsAdded)
+	maps.DeleteFunc(added, func(scope string, _ int64) bool { return !q.sees(scope) })
+	for _, scope := range slices.Sorted(maps.Keys(added)) {
+		if refused := c.checkQuota(scope, orrery.QuotaJobs, added[scope]); refused != nil && len(all) < maxObjections {
 			all = append(all, &orrerypb.Objection{Code: refused.Code, Text: refused.Text})
 		}
+	}
+	if refused := c.checkJobLimit(req.JobsCreated, added); refused != nil && len(all) < maxObjections {
+		all = append(all, &orrerypb.Objection{Code: refused.Code, Text: refused.Text})
 	}
 	return all
 }

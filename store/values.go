@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 
 	"google.golang.org/protobuf/proto"
 
@@ -29,7 +30,30 @@ func ValuesOf(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, erro
 	if err := job.Params.CheckDeclared(wire.ToGiven(x.Given)); err != nil || len(job.Params) == 0 {
 		return nil, err
 	}
-	var parents []orrery.Parent
+	return job.Params.Resolve(wire.ToGiven(x.Given), wire.ToGiven(x.Inherited), neededParents(job, x))
+}
+
+// ValuesOfSlot is like [ValuesOf], and adds the values that an item gives. item may be nil.
+func ValuesOfSlot(job *orrery.Job, x *orrerypb.ExecutionRecord, item *orrerypb.Item) (orrery.Values, error) {
+	values, err := ValuesOf(job, x)
+	if err != nil || job.Each.Name == "" {
+		return values, err
+	}
+	own, err := job.Each.Values(item.GetText())
+	return slices.SortedFunc(slices.Values(append(values, own...)), func(a, b orrery.Value) int { return cmp.Compare(a.Name, b.Name) }), err
+}
+
+// PositionOf returns the index of the item or member in a slot of an execution, and how many the run has. A repair has
+// those of the first run. item may be nil.
+func PositionOf(x *orrerypb.ExecutionRecord, slot int, item *orrerypb.Item) (index, total uint32) {
+	if item == nil {
+		return uint32(slot), uint32(countSlots(x))
+	}
+	return item.Index, x.Total
+}
+
+// neededParents returns the parents of an execution of a job, in the order of its needs.
+func neededParents(job *orrery.Job, x *orrerypb.ExecutionRecord) (parents []orrery.Parent) {
 	for _, need := range job.Needs {
 		for _, p := range x.Parents {
 			if p.Job == need.Job {
@@ -37,7 +61,7 @@ func ValuesOf(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, erro
 			}
 		}
 	}
-	return job.Params.Resolve(wire.ToGiven(x.Given), wire.ToGiven(x.Inherited), parents)
+	return parents
 }
 
 // shownValues returns the values of an execution for clients. If they cannot be computed, because
@@ -110,7 +134,7 @@ func (c *transaction) inherit(j *job, values *orrerypb.Values) *orrerypb.Values 
 }
 
 // ResultsOf returns what a closed execution hands to the jobs after it: the results of its last
-// attempt, or objects by member for a job that runs on several. leftOut are the members that did
+// attempt, or objects by member or item for a job that has several. leftOut are those that did
 // not fit.
 func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut []string) {
 	switch {
@@ -118,24 +142,39 @@ func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut 
 		return x.Results, nil
 	case x.ByMember:
 		plain := map[string]map[string]string{}
-		for member, own := range resultsByMember(x) {
-			plain[member] = own.Plain
+		var cut []string
+		for key, own := range resultsByKey(x) {
+			if plain[key] = own.Plain; len(own.Plain) == 0 {
+				cut = append(cut, key)
+			}
 		}
-		return orrery.MergeResults(plain)
+		results, leftOut = orrery.MergeResults(plain)
+		return results, slices.Sorted(slices.Values(append(leftOut, cut...)))
 	case len(x.Slots) == 0:
 		return nil, nil
 	}
 	return lastAttempt(x.Slots[0]).GetResult().GetResults(), nil
 }
 
-// resultsByMember returns the results of each member that has some, including those that a repair
-// carries over.
-func resultsByMember(x *orrerypb.ExecutionRecord) map[string]*orrerypb.Values {
+// KeyOf returns the name of a slot's results: its member, the text of its item, or its index.
+func KeyOf(x *orrerypb.ExecutionRecord, slot *orrerypb.SlotRecord) string {
+	switch {
+	case !x.Progress.GetItems():
+		return slot.Member
+	case x.ByIndex:
+		return strconv.Itoa(int(slot.Item.Index))
+	}
+	return slot.Item.Text
+}
+
+// resultsByKey returns the results of each member or item that has some, including those that a repair
+// carries over. Those that were cut are empty.
+func resultsByKey(x *orrerypb.ExecutionRecord) map[string]*orrerypb.Values {
 	all := map[string]*orrerypb.Values{}
 	maps.Copy(all, x.Carried)
 	for _, slot := range x.Slots {
-		if results := lastAttempt(slot).GetResult().GetResults(); len(results) > 0 {
-			all[slot.Member] = &orrerypb.Values{Plain: results, Sealed: slot.Handed.GetSealed()}
+		if results := lastAttempt(slot).GetResult().GetResults(); len(results) > 0 || slot.ResultsCut {
+			all[KeyOf(x, slot)] = &orrerypb.Values{Plain: results, Sealed: slot.Handed.GetSealed()}
 		}
 	}
 	return all
@@ -169,5 +208,5 @@ func withResults(r *orrerypb.Result, results map[string]string) *orrerypb.Result
 // runsOnSeveral reports whether a job asks for all matching members or for several, or the cluster's settings gave
 // an execution several.
 func runsOnSeveral(def *Definition, x *orrerypb.ExecutionRecord) bool {
-	return len(x.Slots) > 1 || def.Job.Placement(orrery.ClusterConfig{}).Count() != 1
+	return len(x.Slots) > 1 || x.Progress != nil || def.Job.Placement(orrery.ClusterConfig{}).Count() != 1
 }

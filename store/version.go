@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -121,9 +122,15 @@ const (
 	versionPipelines     = 7 // scopes give roles to pipelines, and to the tokens of other scopes
 	versionKeptNeeds     = 7 // a job keeps its dependencies on jobs that its author may not read
 	versionReach         = 7 // commands leave alone what belongs to scopes in which their author lacks the role
+	versionJobLimit      = 7 // a cluster has at most MaxJobs jobs
+	versionPacked        = 7 // the snapshots of a large state are compressed
 	versionQuotas        = 7 // scopes have quotas; resources can belong to a scope
 	versionReservedUsers = 7 // the scopes of a new cluster keep other jobs off their users
 	versionKeptByAge     = 7 // jobs without a history keep 100 runs, and failures, misses and repairs by age; cuts are recorded
+	versionReadyStamp    = 7 // executions record since when they wait for members
+	versionResumed       = 7 // an edit or a ping that was computed during a pause does not outlast it
+	versionFanOut        = 7 // each, parallel and stop_after; a repair keeps the indices of its members
+	versionWorkers       = 7 // remote workers; a result counts only from the member of its attempt
 	versionGate          = 7 // pauses hold starts; waiting executions follow edits; a date is open while runs are due for it
 )
 
@@ -157,7 +164,19 @@ func (s *State) Offers() uint32 { return s.offers }
 // the proposer, which writes it into the entry. Apply relies on the entry: a text to which this
 // release gives a meaning may have had none for the release that accepted it.
 func NeedsVersion(c *orrerypb.Command) uint32 {
-	return max(fieldsNeed(c), textNeeds(c.GetPutJob().GetJob()))
+	if c.GetWriteToken().GetCreate().GetWorker() { // not in fieldsNeed: an older leader passes the field on, and its state refuses the role
+		return versionWorkers
+	}
+	return max(fieldsNeed(c), textsNeed(c))
+}
+
+// textsNeed returns the highest textNeeds of the jobs that a command writes, alone or in a list.
+func textsNeed(c *orrerypb.Command) uint32 {
+	needs := textNeeds(c.GetPutJob().GetJob())
+	for _, put := range c.GetWriteJobs().GetPuts() {
+		needs = max(needs, textNeeds(put.GetJob()))
+	}
+	return needs
 }
 
 // textNeeds returns the version that gave a meaning to something in a job's texts, which earlier
@@ -191,6 +210,8 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 			return versionScopes
 		}
 		return versionSecrets
+	case *orrerypb.Command_WriteWorker:
+		return versionWorkers
 	case *orrerypb.Command_WriteToken:
 		if body.WriteToken.GetEndLogins() {
 			return versionPeople
@@ -203,6 +224,9 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 	case *orrerypb.Command_Slow:
 		return versionNews
 	case *orrerypb.Command_WriteJobs:
+		if slices.ContainsFunc(body.WriteJobs.GetPuts(), func(put *orrerypb.PutJob) bool { return fansOut(put.GetJob()) }) {
+			return versionFanOut
+		}
 		return versionLists
 	case *orrerypb.Command_Book, *orrerypb.Command_CancelBooking:
 		return versionBookings
@@ -247,6 +271,9 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 			return versionCompat
 		}
 	case *orrerypb.Command_PutJob:
+		if fansOut(body.PutJob.GetJob()) {
+			return versionFanOut
+		}
 		if body.PutJob.GetJob().GetCompat() != 0 {
 			return versionCompat
 		}
@@ -286,6 +313,14 @@ func usesDates(j *orrerypb.Job) bool {
 func usesValues(j *orrerypb.Job) bool {
 	return len(j.GetParams())+len(j.GetTriggers())+len(j.GetUses()) > 0 || j.GetPauseAfter() != 0
 }
+
+// fansOut reports whether a job has keys that a leader before version 7 would ignore.
+func fansOut(j *orrerypb.Job) bool {
+	return j.GetEach() != nil || j.GetParallel() != 0 || j.GetStopAfter() != 0
+}
+
+// KnowsFanOut reports whether jobs can have each, parallel and stop_after in a state of that version.
+func KnowsFanOut(version uint32) bool { return version >= versionFanOut }
 
 // KnowsTally reports whether a state of that version keeps counts that a job imports.
 func KnowsTally(version uint32) bool { return version >= versionTally }
@@ -362,7 +397,7 @@ const unknownCommand unknownPanic = "store: command has no body, or one that thi
 // it was built by a program from this release's commands.
 func (s *State) needs(command *orrerypb.Command) uint32 {
 	needs := fieldsNeed(command)
-	if text := textNeeds(command.GetPutJob().GetJob()); s.declaredVersion == 0 || s.isTwin || text <= s.declaredVersion {
+	if text := textsNeed(command); s.declaredVersion == 0 || s.isTwin || text <= s.declaredVersion {
 		return max(needs, text)
 	}
 	return needs

@@ -18,6 +18,7 @@ type ExecutionQuery struct {
 	Key      string            // of their booking
 	By       string            // the person or token that started, booked, retried or marked them; case is ignored
 	Params   map[string]string // they have these values; secret ones never match
+	Item     string            // list the items of this name, instead of whole executions
 	Limit    int               // of executions in a page, at most 10000; 0 is 100
 	Before   string            // the More of the previous page
 }
@@ -46,12 +47,22 @@ func (c *Client) FindExecutions(ctx context.Context, q ExecutionQuery) (page Exe
 	return page, err
 }
 
+// Items returns the items of a run that has started, or else its members: first those that have failed, last those that have
+// succeeded. Each has the end of its output; give its ID to [Client.Follow] for all of it.
+func (c *Client) Items(ctx context.Context, run Run) (items []Execution, err error) {
+	if run.ID == "" {
+		return nil, errorf(Invalid, "list the items of %s: the run has no ID yet", run.Job)
+	}
+	_, err = c.Do(ctx, Request{Path: "/v1/executions/" + url.PathEscape(run.ID) + "/items"}, &items)
+	return items, err
+}
+
 func (q ExecutionQuery) values() url.Values {
 	v := url.Values{"limit": {"100"}}
 	if q.Limit != 0 {
 		v.Set("limit", strconv.Itoa(q.Limit))
 	}
-	for name, value := range map[string]string{"job": q.Job, "state": strings.Join(q.States, ","), "date": q.Date, "key": q.Key, "by": q.By, "before": q.Before} {
+	for name, value := range map[string]string{"job": q.Job, "state": strings.Join(q.States, ","), "date": q.Date, "key": q.Key, "by": q.By, "item": q.Item, "before": q.Before} {
 		set(v, name, value)
 	}
 	for name, at := range map[string]time.Time{"from": q.From, "to": q.To} {
@@ -72,5 +83,5 @@ func (q ExecutionQuery) matches(x Execution) bool {
 			return false
 		}
 	}
-	return (q.Date == "" || x.Date == q.Date) && (q.Key == "" || x.Booking == q.Key) && (q.By == "" || strings.EqualFold(x.By, q.By))
+	return (q.Item == "" || x.Item == q.Item) && (q.Date == "" || x.Date == q.Date) && (q.Key == "" || x.Booking == q.Key) && (q.By == "" || strings.EqualFold(x.By, q.By))
 }

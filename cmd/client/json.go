@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -21,7 +22,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Amount is a whole number such as "4", or a size such as "2GB".
+// Amount is a whole number such as "4", a size such as "2GB" or, in Parallel, a percentage such as "10%".
 type Amount string
 
 // UnmarshalJSON accepts a number or a string.
@@ -62,4 +63,44 @@ func (j Job) MarshalJSON() ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(all)
+}
+
+// Each gives a job items. Set one of List, From and Shards.
+type Each struct {
+	Name   string // of the parameter that gets the item; optional with Shards
+	List   []any  // strings, numbers or objects; numbers are read as [json.Number]
+	From   string // path to a JSON list in a result or a parameter, such as "customers.ids"
+	Shards int    // the items are the numbers from 0 to Shards-1
+}
+
+// MarshalJSON writes the form of definitions.
+func (e Each) MarshalJSON() ([]byte, error) {
+	var items any = append([]any{}, e.List...)
+	switch {
+	case e.From != "":
+		items = map[string]string{"from": e.From}
+	case e.Shards != 0 && e.Name == "":
+		return json.Marshal(e.Shards)
+	case e.Shards != 0:
+		items = e.Shards
+	}
+	return json.Marshal(map[string]any{e.Name: items})
+}
+
+// UnmarshalJSON reads the form of definitions.
+func (e *Each) UnmarshalJSON(data []byte) error {
+	var named map[string]json.RawMessage
+	if *e = (Each{}); json.Unmarshal(data, &named) == nil {
+		for name, items := range named {
+			e.Name, data = name, items
+		}
+	}
+	var source struct{ From string }
+	if json.Unmarshal(data, &e.Shards) == nil || json.Unmarshal(data, &source) == nil {
+		e.From = source.From
+		return nil
+	}
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	return d.Decode(&e.List)
 }

@@ -43,6 +43,9 @@ type Job struct {
 	Days           *Days                        `json:"days,omitzero"`            // days on which the schedule applies
 	ForDate        string                       `json:"for_date,omitzero"`        // the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it (same, previous, next)
 	Targets        string                       `json:"targets,omitzero"`         // run on one matching member or on all of them (one, all)
+	Each           *Each                        `json:"each,omitzero"`            // do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter
+	Parallel       Amount                       `json:"parallel,omitzero"`        // how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. Default: all
+	StopAfter      int                          `json:"stop_after,omitzero"`      // start no more items or members of a run once this many have failed; 0 is never
 	Overlap        string                       `json:"overlap,omitzero"`         // if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it (allow, skip, queue, replace)
 	QueueLimit     *int                         `json:"queue_limit,omitzero"`     // maximum number of waiting executions with overlap queue; 0 means overlap skip
 	Priority       int                          `json:"priority,omitzero"`        // when members are full, executions with a higher priority are placed first; -100 to 100
@@ -118,7 +121,7 @@ type Param struct {
 	Type    string   `json:"type,omitzero"`    // type of the value (text, number, boolean, date)
 	Choices []string `json:"choices,omitzero"` // the accepted values
 	Default *string  `json:"default,omitzero"` // without it, a value is required; '""' makes any type optional
-	From    string   `json:"from,omitzero"`    // path to the value in a call, a message or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name
+	From    string   `json:"from,omitzero"`    // path to the value in a call, a message, the item of each or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name
 	Secret  bool     `json:"secret,omitzero"`  // encrypt the value, and mask it wherever it is shown
 	About   string   `json:"about,omitzero"`   // description, shown in forms
 }
@@ -159,8 +162,9 @@ type Webhook struct {
 }
 
 // Execution is the part of an execution that runs on one member. Most executions have only one.
+// With Progress, it is an execution with items as a whole, or one Item of it.
 type Execution struct {
-	ID              string            `json:"id,omitzero"` // execution number, followed by a dot and the slot if it runs on several members
+	ID              string            `json:"id,omitzero"` // execution number, followed by a dot and the slot for one of several members, or for an item
 	JobName         string            `json:"job_name,omitzero"`
 	StartedAt       time.Time         `json:"started_at,omitzero"`  // zero if not started
 	FinishedAt      time.Time         `json:"finished_at,omitzero"` // zero if not ended
@@ -189,7 +193,7 @@ type Execution struct {
 	Attempts        []Attempt         `json:"attempts,omitzero"`
 	Warnings        []string          `json:"warnings,omitzero"`
 	JobVersion      uint64            `json:"job_version,omitzero"` // version of the job that it runs; it follows edits until it has members
-	Wait            string            `json:"wait,omitzero"`        // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping)
+	Wait            string            `json:"wait,omitzero"`        // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping, turn)
 	Awaits          []string          `json:"awaits,omitzero"`      // with the wait wait_for: the jobs that have not ended as required on its date
 	WaitsFor        string            `json:"waits_for,omitzero"`   // the wait in words
 	RetryAt         time.Time         `json:"retry_at,omitzero"`    // time of the next attempt, in state backoff
@@ -202,9 +206,12 @@ type Execution struct {
 	Caller          string            `json:"caller,omitzero"`      // who called the webhook: the name of the secret with the key, and the address
 	Repairs         string            `json:"repairs,omitzero"`     // execution that this one replaces
 	RepairedBy      string            `json:"repaired_by,omitzero"`
-	Marked          bool              `json:"marked,omitzero"` // it was marked as done, and did not run
-	By              string            `json:"by,omitzero"`     // name of the API token that started, booked, retried or marked it
-	Pause           string            `json:"pause,omitzero"`  // pause that holds or skipped it, or that its failure began
+	Marked          bool              `json:"marked,omitzero"`   // it was marked as done, and did not run
+	By              string            `json:"by,omitzero"`       // name of the API token that started, booked, retried or marked it
+	Pause           string            `json:"pause,omitzero"`    // pause that holds or skipped it, or that its failure began
+	Progress        *Progress         `json:"progress,omitzero"` // set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts
+	Item            string            `json:"item,omitzero"`     // set if this element is one of those items: its text, or the name of its member
+	Problem         string            `json:"problem,omitzero"`  // what is wrong with its list or its values, if that has kept all items from starting
 }
 
 // Parent is an execution that triggered this one.
@@ -238,9 +245,30 @@ type Value struct {
 	Name      string `json:"name,omitzero"`
 	Text      string `json:"text,omitzero"` // [redacted] if it is secret
 	Secret    bool   `json:"secret,omitzero"`
-	Source    string `json:"source,omitzero"`    // given for this run, a result of a needed job, a parameter of the chain's first run, or the default (given, result, root, default)
+	Source    string `json:"source,omitzero"`    // given for this run, a result of a needed job, a parameter of the chain's first run, the default, or the item (given, result, root, default, item)
 	Job       string `json:"job,omitzero"`       // of a result
 	Execution string `json:"execution,omitzero"` // of a result
+}
+
+// Progress counts the items of an execution by their state. With Parallel or StopAfter, members count as items.
+type Progress struct {
+	Text       string    `json:"text,omitzero"` // the counts in words, such as '9 of 12 items succeeded, 3 failed'
+	Of         string    `json:"of,omitzero"`   // what is counted (item, member)
+	Total      int       `json:"total,omitzero"`
+	Succeeded  int       `json:"succeeded,omitzero"`
+	Failed     int       `json:"failed,omitzero"`  // failed or were lost, with no retry left
+	Running    int       `json:"running,omitzero"` // run, or wait to retry
+	Waiting    int       `json:"waiting,omitzero"` // wait for their turn, a member or resources
+	Cancelled  int       `json:"cancelled,omitzero"`
+	NotStarted int       `json:"not_started,omitzero"` // ended without an attempt, as after stop_after
+	Failures   []Failure `json:"failures,omitzero"`    // the first 10 that failed; absent in lists
+}
+
+// Failure is an item that has failed.
+type Failure struct {
+	ID     string `json:"id,omitzero"`     // such as 17.3
+	Name   string `json:"name,omitzero"`   // of the item, shortened
+	Ending string `json:"ending,omitzero"` // such as 'exit code 3'
 }
 
 // Mistake is an error in a job's definition.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"net/url"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 // Wait waits until a run has ended, with all its retries, and returns its execution. A failed run is not an error:
 // check Success. If it ran on several members, the result is the first part that did not succeed, or else the first.
+// If it has items, the result is the whole with its Progress; see [Client.Items].
 // What delays the run is a Notice. If ctx ends, the run continues.
 //
 // If the job's history no longer has the execution, the error is NotFound. A booking still knows its outcome then, so
@@ -72,7 +74,7 @@ const (
 )
 
 // Watch is [Client.Follow] in detail: it yields the progress of a run from its beginning, one part after the other.
-// An error ends the sequence.
+// Items are parts too, and the last PartEnded after them is that of the whole. An error ends the sequence.
 func (c *Client) Watch(ctx context.Context, run Run) iter.Seq2[Update, error] {
 	return sequence(func(yield func(Update) error) error {
 		return (&watcher{client: c, run: run, output: true, yield: yield}).watch(ctx)
@@ -129,6 +131,9 @@ func (w *watcher) watch(ctx context.Context) error {
 func (w *watcher) execution(ctx context.Context) error {
 	for slot, id := 1, w.run.ID; ; slot++ {
 		x, err := w.await(ctx, id, 0)
+		if err == nil && x.Progress != nil {
+			return w.items(ctx, x)
+		}
 		if err == nil {
 			err = w.part(ctx, x)
 		}
@@ -137,6 +142,25 @@ func (w *watcher) execution(ctx context.Context) error {
 		}
 		id = fmt.Sprintf("%s.%d", w.run.ID, slot)
 	}
+}
+
+// items watches each item if their output is wanted, and then the whole.
+func (w *watcher) items(ctx context.Context, whole Execution) (err error) {
+	for i := 0; w.output && i < whole.Progress.Total; i++ {
+		x, err := w.await(ctx, fmt.Sprintf("%s.%d", whole.ID, i), 0)
+		if err == nil {
+			err = w.part(ctx, x)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if !whole.Closed() {
+		if whole, err = w.await(ctx, whole.ID, math.MaxInt); err != nil {
+			return err
+		}
+	}
+	return w.yield(Update{Kind: PartEnded, Part: whole})
 }
 
 // part watches each attempt of a part that has started or ended.
@@ -160,14 +184,14 @@ func (w *watcher) part(ctx context.Context, x Execution) (err error) {
 	return w.yield(Update{Kind: PartEnded, Part: x})
 }
 
-// await waits until a part has ended or has an attempt after the given one.
+// await waits until a part has ended or has an attempt after the given one. An item's first attempt counts for the whole.
 func (w *watcher) await(ctx context.Context, id string, attempt int) (Execution, error) {
 	for since := time.Now(); ; {
 		var x Execution
-		if _, err := w.client.Do(ctx, Request{Path: jobPath(w.run.Job, "executions", id)}, &x); err != nil || x.Attempt > attempt || x.Closed() {
+		if _, err := w.client.Do(ctx, Request{Path: jobPath(w.run.Job, "executions", id)}, &x); err != nil || x.Attempt > attempt || x.Closed() || attempt == 0 && x.Progress != nil {
 			return x, err
 		}
-		if x.WaitsFor != "" && time.Since(since) >= noticeAfter {
+		if x.WaitsFor != "" && x.Wait != "turn" && time.Since(since) >= noticeAfter {
 			w.client.noticef("execution %s is waiting: %s", x.ID, x.WaitsFor)
 		}
 		if !pause(ctx, since) {

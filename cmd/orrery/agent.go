@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 )
 
 func agentCommand() *cobra.Command {
@@ -20,7 +22,8 @@ func agentCommand() *cobra.Command {
 		Use:   "agent",
 		Short: "Run a cluster member",
 		Long: "Run a cluster member. With --server it is a server, which votes, stores the cluster's state and runs\n" +
-			"jobs. Without it, it is a worker, which only runs jobs.\n\n" +
+			"jobs. Without it, it is a worker, which only runs jobs. With --connect it is a remote worker, which\n" +
+			"only dials out, and gets only the jobs that name it. If it was removed, or is a copy, it exits with 78.\n\n" +
 			"SIGTERM and Ctrl-C stop the agent gracefully. SIGHUP and `orrery reload` reload its configuration.\n" +
 			"Every flag is also a configuration key and an environment variable: --log-level is log-level and\n" +
 			"ORRERY_LOG_LEVEL. Flags that only Dkron uses are accepted and ignored.",
@@ -70,12 +73,19 @@ func runAgent(ctx context.Context, load func() (config.Config, []string, error),
 		})
 		o.Ready = func(api string) { note(api); listen() }
 	}
-	life, err := sandboxed(ctx, &o)
+	life, err := adaptToPlatform(ctx, &o)
 	if err != nil {
 		return err
 	}
-	return config.ExplainDenied(agent.Run(life, o))
+	err = agent.Run(life, o)
+	if errors.Is(err, link.ErrRemoved) || errors.Is(err, link.ErrClone) {
+		return exitError{exitNoRestart, err}
+	}
+	return config.ExplainDenied(err)
 }
+
+// exitNoRestart asks a service manager not to start the agent again. It is EX_CONFIG of sysexits.h.
+const exitNoRestart = 78
 
 // reloadResult is the outcome of a reload.
 type reloadResult struct {

@@ -37,8 +37,11 @@ func hangups(ctx context.Context) <-chan os.Signal {
 	return signals
 }
 
-// sandboxed does nothing outside the sandbox.
-func sandboxed(ctx context.Context, _ *agent.Options) (context.Context, error) { return ctx, nil }
+// adaptToPlatform completes the options for an operating system.
+func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, error) {
+	o.Health = healthServer(ctx, o.Config.DataDir, o.Log)
+	return ctx, nil
+}
 
 // A signal has no reply, so a service manager cannot know whether SIGHUP worked. The agent therefore also listens
 // on a socket in its data directory. Each connection triggers a reload and receives the result as JSON.
@@ -107,14 +110,10 @@ func dialAgent(ctx context.Context, path string, patience time.Duration) (net.Co
 // listenForReloads passes each request on the socket to requests, until ctx ends. The caller must hold the
 // lock of the data directory.
 func listenForReloads(ctx context.Context, dir string, requests chan<- func(reloadResult)) error {
-	path := filepath.Join(dir, reloadSocket)
-	_ = os.Remove(path) // left by the previous agent; if it stays, listening fails
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
+	l, err := listenOnSocket(ctx, filepath.Join(dir, reloadSocket))
 	if err != nil {
 		return err
 	}
-	l.SetUnlinkOnClose(false) // the path may belong to the next agent by then
-	context.AfterFunc(ctx, func() { l.Close() })
 	go func() {
 		for ctx.Err() == nil {
 			conn, err := l.Accept()
@@ -134,5 +133,17 @@ func listenForReloads(ctx context.Context, dir string, requests chan<- func(relo
 			}
 		}
 	}()
-	return os.Chmod(path, 0o600)
+	return nil
+}
+
+// listenOnSocket listens on a socket in the locked data directory, for the agent's user, until ctx ends.
+func listenOnSocket(ctx context.Context, path string) (net.Listener, error) {
+	_ = os.Remove(path) // left by the previous agent; if it stays, listening fails
+	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
+	if err != nil {
+		return nil, err
+	}
+	l.SetUnlinkOnClose(false) // the path may belong to the next agent by then
+	context.AfterFunc(ctx, func() { l.Close() })
+	return l, os.Chmod(path, 0o600)
 }

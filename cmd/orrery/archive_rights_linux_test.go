@@ -12,10 +12,9 @@ import (
 // A team reads its own runs, output and audit entries in the archive, and nothing of another's, not even under a job's name
 // that it has taken over.
 func TestTheArchiveKeepsTeamsApart_long(t *testing.T) {
-	admin := newGuarded(t)
+	folder, admin := t.TempDir(), newGuarded(t)
 	admin.apply("[{scope: shop, run_as: any}, {scope: data, run_as: any}]")
 	shop, data := admin.team("shop", "admin"), admin.team("data", "admin")
-	folder := t.TempDir()
 	shop.pipe("", "archive set file://"+folder, exitDenied)
 	admin.do("archive set file://" + folder)
 	shop.pipe("", "archive get", exitDenied)

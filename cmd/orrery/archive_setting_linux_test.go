@@ -23,6 +23,7 @@ func TestAnAdminLooksAfterTheArchive_long(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	folder := t.TempDir() // removed only after the cluster has stopped writing there
 	bucket := archivetest.Start(t)
 	cluster, err := live.New(live.Options{Programs: programs, Servers: 3, Agents: 1, Direct: true, Env: archivetest.Environment()})
 	if err != nil {
@@ -38,7 +39,7 @@ func TestAnAdminLooksAfterTheArchive_long(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, server := session{t, cluster.Member("m4").URL(), t.TempDir()}, session{T: t, addr: leader.URL()}
+	s, server := session{t, cluster.Member("m4").URL(), folder}, session{T: t, addr: leader.URL()}
 	s.apply(`[{calendar: first, dates: [01-01]}, {name: billing, schedule: "@manually", command: "true"}]`)
 	s.do("job run billing --wait")
 	s.do("archive get", "off")

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/bench"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 func benchCommand() *cobra.Command {
@@ -32,7 +35,7 @@ func benchCommand() *cobra.Command {
 			"Ctrl-C stops it and shows the results so far.\n\n" +
 			benchHelp(),
 		Example: "  orrery bench lateness\n  orrery bench executions --rate 500 --duration 30s\n" +
-			"  orrery bench writes --addr http://10.0.0.5:8080",
+			"  orrery bench scale --jobs 1000000 --program ./orrery-before\n  orrery bench writes --addr http://10.0.0.5:8080",
 		ValidArgs: append(benchNames(), "all"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			chosen, err := chooseMeasurements(args, o.Addr != "")
@@ -49,13 +52,14 @@ func benchCommand() *cobra.Command {
 	f.IntVar(&o.Servers, "servers", 3, "number of servers to start")
 	f.StringVar(&o.Dir, "dir", "", "folder for the clusters' data (default: the system's temporary folder)")
 	f.StringArrayVar(&settings, "set", nil, "key=value for the members' configuration; repeatable")
+	f.StringVar(&o.Program, "program", "", "path of the orrery program that the members run, to compare releases (default: this one)")
 	f.BoolVar(&o.Keep, "keep", false, "keep the clusters' data")
 	f.StringVar(&o.Addr, "addr", "", "API URL of a running cluster to measure instead: writes, executions and lateness only")
 	f.StringVar(&o.Token, "token", "", "API token (default: ORRERY_TOKEN)")
 	f.StringVar(&o.Sink, "sink", "127.0.0.1:0", "host:port to listen on for the jobs' calls; members must reach it")
 	f.IntVar(&o.Clients, "clients", 32, "number of concurrent clients")
 	f.DurationVar(&o.Duration, "duration", time.Minute, "duration of each load")
-	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after another (default: 100,1000,2000; for shell 100,200,400,800; for burst, calendar and lock 1000; for bookings 200)")
+	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after another (default: 100,1000,2000; for shell 100,200,400,800; for burst 400,800,1200; for calendar and lock 1000; for bookings 200; for remote, 500 workers)")
 	f.BoolVar(&o.Archive, "archive", false, "for executions: repeat each load with an archive on a stand-in for S3, and with one that hangs")
 	f.IntVar(&o.Kills, "kills", 20, "number of leaders to kill or stop")
 	f.IntVar(&o.Idle, "idle", 0, "number of idle jobs in the cluster during failovers")
@@ -140,7 +144,10 @@ func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench
 	if o.Archive && (o.Addr != "" || !slices.ContainsFunc(chosen, func(m bench.Measurement) bool { return m.Name == "executions" })) {
 		return usagef("--archive: expected the measurement executions, without --addr")
 	}
-	if o.Program, err = os.Executable(); err != nil {
+	if slices.ContainsFunc(o.Jobs, func(n int) bool { return n > store.MaxJobs }) {
+		return usagef("--jobs: expected at most %d, the limit of a cluster", store.MaxJobs)
+	}
+	if o.Program, err = programOr(o.Program, o.Addr != ""); err != nil {
 		return err
 	}
 	o.Token, o.Addr = tokenOr(o.Token), addressOf(o.Addr)
@@ -153,6 +160,21 @@ func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench
 		}
 	}
 	return nil
+}
+
+// programOr returns the absolute path of the given program, or of this one. remote means a running cluster.
+func programOr(given string, remote bool) (string, error) {
+	if given == "" {
+		return os.Executable()
+	}
+	if remote {
+		return "", usagef("--program is for the members that bench starts: it cannot be combined with --addr")
+	}
+	path, err := exec.LookPath(given)
+	if err != nil {
+		return "", usagef("--program: expected the path of an orrery program: %v", err)
+	}
+	return filepath.Abs(path)
 }
 
 func writeResult(cmd *cobra.Command, format string, result bench.Result) error {

@@ -41,6 +41,9 @@ func TestBenchFlagErrors(t *testing.T) {
 		"writes --set x":                                                           `--set "x": expected key=value`,
 		"writes -o yaml":                                                           `--output "yaml": expected table or json`,
 		"writes --clients 0":                                                       "expected at least 1, 1, 1, 0 and 1s",
+		"scale --jobs 1000001":                                                     "expected at most 1000000",
+		"scale --program " + file:                                                  "expected the path of an orrery program",
+		"writes --program x --addr " + agent.server.URL:                            "cannot be combined with --addr",
 		"executions --rate 0":                                                      "expected numbers from 1",
 	} {
 		_, stderr, code := run(t, "", append([]string{"bench"}, strings.Fields(flags)...)...)
@@ -53,9 +56,9 @@ func TestBenchFlagErrors(t *testing.T) {
 // The default is every measurement that the cluster allows.
 func TestBenchChoosesMeasurements(t *testing.T) {
 	for names, want := range map[string][2]string{ // on a new cluster, and on a running one
-		"":                {"writes executions burst calendar bookings lock recording failover graceful scale shell midnight", "writes executions"},
-		"all":             {"writes executions burst calendar bookings lock recording failover graceful scale shell midnight", "writes executions"},
-		"all lateness":    {"writes executions lateness burst calendar bookings lock recording failover graceful scale shell midnight", "writes executions lateness"},
+		"":                {"writes executions burst calendar bookings lock recording failover graceful scale shell midnight items remote", "writes executions"},
+		"all":             {"writes executions burst calendar bookings lock recording failover graceful scale shell midnight items remote", "writes executions"},
+		"all lateness":    {"writes executions lateness burst calendar bookings lock recording failover graceful scale shell midnight items remote", "writes executions lateness"},
 		"lateness writes": {"writes lateness", "writes lateness"},
 	} {
 		for i, want := range want {

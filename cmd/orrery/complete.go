@@ -133,5 +133,5 @@ func paramsOf(ctx context.Context, c *client.Client, name string) (map[string]ap
 			job, err = c.Job(ctx, why.JobName)
 		}
 	}
-	return job.Params, err
+	return job.RunParams(), err
 }

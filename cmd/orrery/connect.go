@@ -109,7 +109,7 @@ func (t *connection) dial() (*client.Client, error) {
 	t.cfg.CAFile = cmp.Or(t.cfg.CAFile, variable("ORRERY_CA_FILE"))
 	if t.cfg.Address == "" {
 		local := localAgent(os.Environ())
-		t.cfg.Address = local.Address
+		t.cfg.Address, t.cfg.Socket = local.Address, local.Socket
 		if t.public { // an expired certificate does not make the agent unhealthy
 			t.cfg.SkipVerify, t.cfg.Token = true, ""
 		} else if t.cfg.CAFile == "" {
@@ -144,6 +144,9 @@ func apiFileWriter(dir string) func(url string) {
 	}
 }
 
+// packagedDataDir is the data directory that the service of the packages sets, outside the configuration file.
+const packagedDataDir = "/var/lib/orrery"
+
 // localAgent returns the client configuration for the agent on this machine, from the URL that the agent stored and
 // from its configuration. Unreadable parts of that configuration, such as secrets, are not needed.
 func localAgent(environ []string) client.Config {
@@ -156,6 +159,12 @@ func localAgent(environ []string) client.Config {
 		}
 	}
 	noted, _ := os.ReadFile(filepath.Join(cfg.DataDir, apiFile))
+	if cfg.IsRemote() || string(noted) == "\n" { // it has no URL
+		if _, err := os.Stat(cfg.DataDir); err != nil && !filepath.IsAbs(cfg.DataDir) {
+			cfg.DataDir = packagedDataDir
+		}
+		return client.Config{Address: "http://localhost", Socket: filepath.Join(cfg.DataDir, healthSocket)}
+	}
 	if scheme, address, ok := strings.Cut(strings.TrimSpace(string(noted)), "://"); ok {
 		found.Address = scheme + "://" + dialAddress(address)
 	}

@@ -45,6 +45,12 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 	case *api.Amount: // a number loses its leading zeros
 		*value = api.Amount(fmt.Sprint(rapid.Int64Min(0).Draw(t, name), rapid.SampledFrom([]string{"", "GB", " MiB"}).Draw(t, name)))
 		return
+	case *api.Each:
+		shards := rapid.IntRange(1, orrery.MaxItems).Draw(t, name)
+		*value = rapid.SampledFrom([]api.Each{
+			{Shards: shards}, {Name: "n", Shards: shards}, {Name: "n", From: "a." + nasty.Draw(t, name)}, {Name: "n", List: rapid.SliceOfN(nasty, 0, 3).Draw(t, name)},
+		}).Draw(t, name)
+		return
 	case *api.CountOrDefault:
 		*value = api.CountOrDefault(rapid.OneOf(rapid.Just(orrery.NoHistory), rapid.IntRange(0, 1<<31-1)).Draw(t, name)) // an explicit 0, or any number
 		return

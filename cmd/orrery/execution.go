@@ -23,7 +23,7 @@ import (
 
 func executionCommand() *cobra.Command {
 	return group("execution", "Inspect, cancel, release and repair executions",
-		executionListCommand(), executionGetCommand(), executionWhyCommand(), executionLogsCommand(), executionCancelCommand(), executionWaitCommand(),
+		executionListCommand(), executionGetCommand(), executionItemsCommand(), executionWhyCommand(), executionLogsCommand(), executionCancelCommand(), executionWaitCommand(),
 		executionReleaseCommand(), executionRetryCommand(), executionDoneCommand())
 }
 
@@ -70,6 +70,7 @@ func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
 	f.StringVar(&l.query.Date, "date", "", "filter by the date that they run for, such as 2027-01-31")
 	f.StringVar(&l.query.Key, "key", "", "filter by the key of their booking")
 	f.StringVar(&l.query.By, "by", "", "filter by the person or token that started, booked, retried or marked them")
+	f.StringVar(&l.query.Item, "item", "", "list the item of this `name` in each execution, of jobs with each")
 	l.query.Params = addValuesFlag(cmd, "filter by the value of a parameter that is not secret")
 	l.created.addFlags(f, "show only executions created")
 }
@@ -101,10 +102,12 @@ func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 	return err
 }
 
+var errWatchedCSV = usagef("--watch: expected --output table, json or yaml, not csv")
+
 // export writes the list as CSV.
 func (l *executionList) export(cmd *cobra.Command, c *client.Client) error {
 	if l.output.watch {
-		return usagef("--watch: expected --output table, json or yaml, not csv")
+		return errWatchedCSV
 	}
 	if !cmd.Flags().Changed("limit") {
 		l.query.Limit = 0
@@ -165,30 +168,35 @@ func (l *executionList) hiddenSkips(ctx context.Context, c *client.Client) int {
 
 func executionTable(all []api.Execution) printer.Table {
 	t := printer.Table{
-		Columns:  []string{"ID", "JOB", "STATE", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT", "DATE", "REPAIRED BY", "STARTED BY", "VALUES"},
+		Columns:  []string{"ID", "JOB", "ITEM", "STATE", "ITEMS", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT", "DATE", "REPAIRED BY", "STARTED BY", "VALUES"},
 		Optional: []string{"ATTEMPT", "CAUSE", "DUE", "DATE"},
 	}
 	for _, x := range all {
-		took, exit := "-", "-"
-		if !x.StartedAt.IsZero() && !x.FinishedAt.IsZero() {
-			took = x.FinishedAt.Sub(x.StartedAt).Round(time.Millisecond).String()
-		}
+		exit := "-"
 		if x.Success || x.ExitCode != 0 { // otherwise there may be no exit code
 			exit = strconv.Itoa(x.ExitCode)
 		}
-		t.Add(x.ID, x.JobName, x.State, orDash(x.Reason), x.Cause, x.Due, x.StartedAt, took, orDash(x.NodeName), x.Attempt, exit, orDash(x.Date), orDash(x.RepairedBy),
+		t.Add(x.ID, x.JobName, orDash(api.ShortItem(x.Item)), x.State, itemsCell(x), orDash(x.Reason), x.Cause, x.Due, x.StartedAt, tookCell(x), orDash(x.NodeName), x.Attempt, exit, orDash(x.Date), orDash(x.RepairedBy),
 			orDash(x.StartedBy()), orDash(api.DescribeValues(x.Values)))
 	}
-	return t.WithoutEmpty("DATE", "REPAIRED BY", "STARTED BY", "VALUES")
+	return t.WithoutEmpty("ITEM", "ITEMS", "DATE", "REPAIRED BY", "STARTED BY", "VALUES")
+}
+
+func tookCell(x api.Execution) string {
+	if x.StartedAt.IsZero() || x.FinishedAt.IsZero() {
+		return "-"
+	}
+	return x.FinishedAt.Sub(x.StartedAt).Round(time.Millisecond).String()
 }
 
 func executionGetCommand() *cobra.Command {
 	var s outputFlags
-	cmd := withExecution(&cobra.Command{
+	cmd := withItem(&cobra.Command{
 		Use:   "get JOB | [JOB] ID",
 		Short: "Show an execution",
-		Long:  "Show an execution. JOB alone selects the job's latest execution.",
-	}, byJob, func(cmd *cobra.Command, c *client.Client, job, id string) error {
+		Long: "Show an execution. JOB alone selects the job's latest execution. Of several items or members, it shows the\n" +
+			"progress and the first that have failed; `execution items` lists them all.",
+	}, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		return show(cmd, s, func(ctx context.Context) (api.Execution, error) { return c.Execution(ctx, job, id) },
 			func(x api.Execution) printer.Table { return executionTable([]api.Execution{x}) })
 	})
@@ -239,15 +247,16 @@ func whyTable(why api.Why) printer.Table {
 
 func executionLogsCommand() *cobra.Command {
 	var follow bool
-	cmd := withExecution(&cobra.Command{
+	cmd := withItem(&cobra.Command{
 		Use:   "logs JOB | [JOB] ID",
 		Short: "Show the output of an execution",
 		Long: "Show the output of an execution. JOB alone selects the job's latest execution. Files and pipes get the\n" +
-			"exact bytes. On a terminal, colours are shown and other control characters are escaped, as in \\u001b.",
-	}, byJob, func(cmd *cobra.Command, c *client.Client, job, id string) error {
+			"exact bytes. On a terminal, colours are shown and other control characters are escaped, as in \\u001b.\n" +
+			"Of an execution with items, it shows one after the other, with their names on stderr.",
+	}, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		printer.AllowColours(cmd.OutOrStdout(), cmd.ErrOrStderr())
 		if !follow {
-			return c.Output(cmd.Context(), job, id, cmd.OutOrStdout())
+			return showOutput(cmd, c, job, id)
 		}
 		return followExecution(cmd, c, job, id, false)
 	})
@@ -270,6 +279,9 @@ func executionWaitCommand() *cobra.Command {
 		Short: "Wait until an execution ends",
 		Long:  "Wait until an execution ends, and exit with 1 if it failed. JOB alone selects the job's latest execution.",
 	}, byJob, func(cmd *cobra.Command, c *client.Client, job, id string) error {
+		if hasItems(cmd.Context(), c, job, id) {
+			return waitForItems(cmd, c, job, id)
+		}
 		x, err := c.Wait(cmd.Context(), job, id)
 		if err != nil {
 			return explainWaitError(cmd, c, job, id, err)
@@ -358,8 +370,11 @@ const pollInterval = 250 * time.Millisecond
 // reportOutcome prints how an execution ended, or returns that as an error if it failed.
 func reportOutcome(cmd *cobra.Command, x public.Execution) error {
 	text := fmt.Sprintf("execution %s: %s", x.ID, x.State)
-	if x.Reason != "" {
-		text += ", " + (&api.Execution{Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName}).Ending()
+	if x.Reason != "" && (x.Progress == nil || x.Progress.Failed == 0) {
+		text += ", " + (&api.Execution{Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName, Problem: x.Problem}).Ending()
+	}
+	if x.Progress != nil {
+		text += ": " + x.Progress.Text
 	}
 	if x.Success {
 		fmt.Fprintln(cmd.ErrOrStderr(), text)
@@ -369,14 +384,24 @@ func reportOutcome(cmd *cobra.Command, x public.Execution) error {
 }
 
 // followExecution shows the output of an execution until it ends: of its first part, or of all, one after the other.
-// It returns an error if one failed. Since output is kept, nothing is lost while another part is shown.
+// Of items it shows the output of all or, with allParts, the progress. It returns an error if one failed.
+// Since output is kept, nothing is lost while another part is shown.
 func followExecution(cmd *cobra.Command, c *client.Client, job, id string, allParts bool) (failed error) {
 	stderr, shown := cmd.ErrOrStderr(), ""
 	for u, err := range c.Watch(cmd.Context(), job, id) {
 		if err != nil {
 			return errors.Join(failed, explainWaitError(cmd, c, job, id, err))
 		}
-		if allParts && len(u.Part.Members) > 1 && u.Part.ID != shown {
+		if u.Part.Item != "" && u.Part.ID != id { // one of all items; the whole ends last
+			if allParts {
+				return waitForItems(cmd, c, job, id)
+			} else if u.Kind == public.PartEnded {
+				continue
+			} else if u.Part.ID != shown {
+				shown = u.Part.ID
+				printItemHeading(stderr, u.Part.Item)
+			}
+		} else if allParts && len(u.Part.Members) > 1 && u.Part.ID != shown {
 			shown = u.Part.ID
 			fmt.Fprintf(stderr, "on %s:\n", u.Part.NodeName)
 		}

@@ -48,7 +48,7 @@ func TestCompletionKnowsParametersScopesAndStates_long(t *testing.T) {
 		"execution retry " + id + " -p _":     "copy= format= to= :6",
 		"logs --scope _":                      "finance shop :4",
 		"job disable --scope finance _":       "payroll :4",
-		"token create ci --role _":            "read run write admin ping proxy :4",
+		"token create ci --role _":            "read run write admin ping proxy worker :4",
 		"pause set p --jobs payroll,_":        "payroll,shop-feed payroll,shop-mail :4",
 		"job history a --state queued,lost,_": "queued,lost,running queued,lost,backoff queued,lost,cancelling queued,lost,succeeded queued,lost,failed queued,lost,cancelled queued,lost,skipped :4",
 	} {

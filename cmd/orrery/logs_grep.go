@@ -56,7 +56,7 @@ func (f *follower) grep(all []api.Execution) error {
 		}
 	})
 
-	stderr, total := f.cmd.ErrOrStderr(), countExecutions(all)
+	stderr, total := f.cmd.ErrOrStderr(), api.CountExecutions(all)
 	progress := printer.NewProgress(f.stderr, searchLogInterval)
 	searched, matched, lines, last, lastMatched := 0, 0, 0, int64(0), int64(0)
 	for s := range searches {
@@ -97,16 +97,6 @@ func (f *follower) printMatches(s *search) {
 	case hidden > 0:
 		f.gaps.add(*s.x, fmt.Sprintf("%d more lines match; see orrery execution logs %s --attempt %d", hidden, s.x.ID, s.attempt))
 	}
-}
-
-// countExecutions counts the executions in a list of their parts.
-func countExecutions(parts []api.Execution) (n int) {
-	for i, x := range parts {
-		if i == 0 || parts[i-1].Group != x.Group {
-			n++
-		}
-	}
-	return n
 }
 
 // gaps collects the executions whose output was not read completely. They must be added in order.

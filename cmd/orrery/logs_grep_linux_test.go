@@ -13,8 +13,8 @@ func TestAFailureIsFoundInTheMiddleOfARetriedRun_long(t *testing.T) {
 }
 
 func TestOutputIsFoundInTheArchiveAfterARename_long(t *testing.T) {
-	s := newSession(t)
-	s.do("archive set file://" + t.TempDir())
+	folder, s := t.TempDir(), newSession(t)
+	s.do("archive set file://" + folder)
 	s.apply(`{name: billing, schedule: "@manually", history: 1, command: "seq 5000; echo ERROR $ORRERY_JOB; seq 5000"}`)
 	s.do("job run billing --wait")
 	s.do("job run billing --wait")

@@ -26,15 +26,20 @@ func memberListCommand() *cobra.Command {
 }
 
 func memberTable(members []api.Member) printer.Table {
-	t := printer.Table{Columns: []string{"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "TAGS"}}
+	t := printer.Table{Columns: []string{"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "SCOPE", "TAGS"}}
 	for _, m := range members {
 		status := m.StatusText
 		if m.Draining {
 			status += ", draining"
 		}
-		t.Add(m.Name, net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port))), status, map[bool]string{true: "yes", false: "no"}[m.Server], orDash(m.Slots), orDash(strings.Join(m.Executors, ",")), orDash(m.Version), orDash(joinTags(m.Tags)))
+		address := net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port)))
+		if m.Remote != nil {
+			address = "remote"
+		}
+		t.Add(m.Name, address, status, map[bool]string{true: "yes", false: "no"}[m.Server], orDash(m.Slots), orDash(strings.Join(m.Executors, ",")), orDash(m.Version),
+			orDash(m.Remote.ToDomain().Scope), orDash(joinTags(m.Tags)))
 	}
-	return t
+	return t.WithoutEmpty("SCOPE")
 }
 
 func joinTags(m map[string]string) string {
@@ -54,8 +59,9 @@ func memberLeaveCommand() *cobra.Command {
 			"running executions have finished. With `stop: wait` in its configuration it waits at most\n" +
 			"stop-timeout; with `stop: end` it stops them immediately.\n\n" +
 			"A member that has left stays out, even after a restart, until `orrery member join`. While the member\n" +
-			"is still waiting, `member join` cancels the leave.",
-		Args: noArgs("select the member with --addr: set it to the address of %s"),
+			"is still waiting, `member join` cancels the leave.\n\n" +
+			"A remote worker has no address: use `member drain`, and then `member delete`.",
+		Args: noArgs("select the member with --addr: set it to the address of %s; for a remote worker, use member delete"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if !yes && printer.Terminal(cmd.InOrStdin()) != nil {
 			question, err := leavePrompt(cmd.Context(), c)
@@ -121,8 +127,11 @@ func memberDrainCommand() *cobra.Command {
 
 func memberDeleteCommand() *cobra.Command {
 	return withClient(&cobra.Command{
-		Use:               "delete NAME",
-		Short:             "Delete a failed member that will not come back",
+		Use:   "delete NAME",
+		Short: "Delete a failed member that will not come back, or a remote worker",
+		Long: "Delete a failed member that will not come back.\n\n" +
+			"A remote worker can be deleted at any time. Its key becomes void, and the attempts that run on it are lost,\n" +
+			"so drain it first if you can. To return, it needs an empty data-dir and a valid token.",
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(memberNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {

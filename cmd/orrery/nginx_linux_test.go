@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login/logintest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
@@ -134,6 +135,26 @@ func (p proxied) passesPrograms() {
 	cli.do("booking cancel cart orders/42")
 	cli.apply("{calendar: long, dates: [01-01]}")
 	p.want(200, "", "POST /v1/jobs:apply", `[{"calendar": "long", "dates": ["01-02"]}`+strings.Repeat(" ", 2<<20)+`]`, admin)
+	p.passesLinks()
+}
+
+// passesLinks runs a job on a remote worker that connects through the proxy.
+func (p proxied) passesLinks() {
+	programs, err := live.Build{}.Make(p.Context())
+	if err != nil {
+		p.Fatal(err)
+	}
+	worker := exec.CommandContext(p.Context(), programs.Agent, "agent", "--node-name", "till", "--data-dir", p.TempDir(), "--stop", "end",
+		"--connect", p.url, "--connect-token", p.id("token create berlin --role worker --scope shop --tag site=berlin"))
+	worker.Stderr, worker.SysProcAttr = p.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	worker.Cancel = func() error { return worker.Process.Signal(syscall.SIGTERM) } // which also ends its supervisor
+	if err := worker.Start(); err != nil {
+		p.Fatal(err)
+	}
+	p.Cleanup(func() { _ = worker.Wait() })
+	p.until("member list", "till .*alive")
+	p.apply(`{name: close, schedule: "@manually", scope: shop, tags: {site: berlin}, command: "echo closed"}`)
+	p.do("job run close --wait", "closed")
 }
 
 func TestNginxUnderAPrefix_long(t *testing.T) {

@@ -31,8 +31,13 @@ var recipeBlock = regexp.MustCompile("(?s)```(\\w+)\n(.*?)```")
 
 // newRecipe reads a section. The test fails unless it runs all of its blocks.
 func newRecipe(t *testing.T, heading string) *recipe {
+	return followText(t, docSection(t, "docs/recipes.md", heading))
+}
+
+// followText is newRecipe for any text of the manual.
+func followText(t *testing.T, text string) *recipe {
 	t.Parallel()
-	r := &recipe{session: session{T: t, dir: t.TempDir()}, text: docSection(t, "docs/recipes.md", heading)}
+	r := &recipe{session: session{T: t, dir: t.TempDir()}, text: text}
 	t.Cleanup(func() {
 		if left := recipeBlock.FindString(r.text); left != "" && !t.Failed() && !t.Skipped() {
 			t.Errorf("this block was not run:\n%s", left)

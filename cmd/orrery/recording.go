@@ -38,7 +38,7 @@ func recordingCommand() *cobra.Command {
 
 // recordings returns the recordings of all members that are alive.
 func recordings(ctx context.Context, c *client.Client) (all []api.Recording, err error) {
-	members, err := aliveMembers(ctx, c)
+	members, err := recordingMembers(ctx, c)
 	for _, name := range members {
 		info, askErr := c.Recording(ctx, name)
 		if askErr != nil {
@@ -49,10 +49,11 @@ func recordings(ctx context.Context, c *client.Client) (all []api.Recording, err
 	return all, err
 }
 
-func aliveMembers(ctx context.Context, c *client.Client) (names []string, err error) {
+// recordingMembers returns the members that can be asked for a recording.
+func recordingMembers(ctx context.Context, c *client.Client) (names []string, err error) {
 	members, err := c.Members(ctx)
 	for _, m := range members {
-		if m.Status == api.MemberAlive {
+		if m.Status == api.MemberAlive && m.Remote == nil {
 			names = append(names, m.Name)
 		}
 	}
@@ -86,7 +87,7 @@ func recordingSaveCommand() *cobra.Command {
 		if len(files) > 0 {
 			path = files[0]
 		}
-		alive, err := aliveMembers(cmd.Context(), c)
+		alive, err := recordingMembers(cmd.Context(), c)
 		if err != nil {
 			return err
 		}
@@ -95,7 +96,7 @@ func recordingSaveCommand() *cobra.Command {
 		}
 		for _, name := range members {
 			if !slices.Contains(alive, name) {
-				return usagef("--member %s: expected a live member: %s", name, strings.Join(alive, ", "))
+				return usagef("--member %s: expected a live member: %s; remote workers have no recording", name, strings.Join(alive, ", "))
 			}
 		}
 		save := func(to io.Writer) error { return saveRecordings(cmd, c, members, plain, to) }

@@ -52,10 +52,10 @@ func executionRetryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "retry JOB | [JOB] ID…",
 		Short: "Run again what failed, and let the chain continue",
-		Long: "Run again what did not succeed, and print the new execution's ID. Of several members, only those that\n" +
-			"failed run again. If ID succeeded, the jobs after it that did not are retried. The date stays the same, and\n" +
-			"so do the parameters that -p does not change. The definition is today's, and the jobs that need a success follow.\n" +
-			"JOB alone selects the job's latest failure, as in `job retry`.",
+		Long: "Run again what did not succeed, and print the new execution's ID. Of several items or members, only\n" +
+			"those that failed or never started run again. If ID succeeded, the jobs after it that did not are retried. The date\n" +
+			"stays the same, and so do the parameters that -p does not change. The definition is today's, and the jobs\n" +
+			"that need a success follow. JOB alone selects the job's latest failure, as in `job retry`.",
 		Example:           "  orrery execution retry 41\n  orrery execution retry 41 -p rows=12",
 		Args:              checkArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: completeFirst(jobNames),

@@ -18,13 +18,20 @@ func tuneRuntime() {
 
 // Go collects garbage whenever the heap has doubled. A busy process with a small state does that many times a second,
 // and marks the same state each time. So GOGC is increased while the process is busy; an idle process needs no more
-// memory.
+// memory. With a large state, doubling wastes gigabytes, so GOGC is decreased.
 const (
-	// collectEvery is the time between two collections below which GOGC is increased.
+	// collectEvery is the time between two collections below which the process is busy.
 	collectEvery = 2 * time.Second
 
-	// maxGarbage is the most garbage that may gather, in bytes, unless the live heap is larger.
-	maxGarbage = 64 << 20
+	// A busy process may let its heap grow to burstHeap at once. When it has been busy for sustained, it may gather
+	// busyGarbage. Both are in bytes: the runtime takes minutes to return what a short burst has taken.
+	burstHeap   = 40 << 20
+	sustained   = 5 * time.Second
+	busyGarbage = 64 << 20
+
+	// maxGarbage is the most garbage that may gather, in bytes, unless that is less than minPercent of the live heap.
+	maxGarbage = 300 << 20
+	minPercent = 33
 )
 
 // paceCollector adjusts the garbage collector after each of its cycles, unless GOGC is set.
@@ -33,20 +40,39 @@ func paceCollector() {
 		return
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	percent := 100
+	p := pace{percent: 100}
 	var collected func(last time.Time)
 	collected = func(last time.Time) {
 		metrics.Read(live)
-		percent = nextPercent(percent, time.Since(last), live[0].Value.Uint64())
-		debug.SetGCPercent(percent)
+		p = p.next(time.Since(last), float64(live[0].Value.Uint64()))
+		debug.SetGCPercent(p.percent)
 		runtime.AddCleanup(new(*byte), collected, time.Now())
 	}
 	runtime.AddCleanup(new(*byte), collected, time.Time{})
 }
 
-// nextPercent returns the GOGC with which the next cycle takes collectEvery, given how long the last cycle took with
-// the GOGC percent.
-func nextPercent(percent int, took time.Duration, live uint64) int {
-	wanted := float64(percent) * min(collectEvery.Seconds()/took.Seconds(), 2) // a single burst proves little
-	return int(max(100, min(wanted, 100*maxGarbage/float64(live))))
+// pace is the setting of the garbage collector for one cycle.
+type pace struct {
+	percent int           // GOGC
+	busyFor time.Duration // before the cycle
+}
+
+// next returns the pace with which the next cycle takes collectEvery, as far as memory allows, given how long the last
+// one took and how many bytes it left.
+func (p pace) next(took time.Duration, live float64) pace {
+	if took < 2*collectEvery { // a process that is paced well takes about collectEvery
+		p.busyFor += took
+	} else {
+		p.busyFor = 0
+	}
+	allowed := burstHeap - live
+	if p.busyFor >= sustained {
+		allowed = busyGarbage
+	}
+	wanted := float64(p.percent) * min(collectEvery.Seconds()/took.Seconds(), 2) // a single burst proves little
+	usual := max(minPercent, min(100, 100*maxGarbage/live))
+	if p.percent = int(usual); allowed > live {
+		p.percent = int(max(usual, min(wanted, 100*allowed/live)))
+	}
+	return p
 }

@@ -6,20 +6,24 @@ import (
 )
 
 func TestTheCollectorGetsRoomOnlyWhileItIsBusy(t *testing.T) {
-	for _, c := range []struct {
-		percent int
-		took    time.Duration
-		live    uint64
-		want    int
+	const ms, mb = time.Millisecond, 1 << 20
+	for name, c := range map[string]struct {
+		before pace
+		took   time.Duration
+		live   float64
+		want   pace
 	}{
-		{100, 0, 16 << 20, 200},
-		{200, 1600 * time.Millisecond, 16 << 20, 250},
-		{400, time.Millisecond, 16 << 20, 400},
-		{400, 2 * time.Minute, 16 << 20, 100},
-		{100, time.Millisecond, 1 << 30, 100},
+		"a burst with a small heap":    {pace{100, 0}, 0, 8 * mb, pace{200, 0}},
+		"a burst up to its bound":      {pace{200, 0}, ms, 16 * mb, pace{150, ms}},
+		"a burst with a larger heap":   {pace{100, 0}, ms, 32 * mb, pace{100, ms}},
+		"sustained load":               {pace{200, sustained}, 1600 * ms, 16 * mb, pace{250, sustained + 1600*ms}},
+		"sustained load, at its bound": {pace{400, sustained}, ms, 16 * mb, pace{400, sustained + ms}},
+		"idle again":                   {pace{400, time.Hour}, 2 * time.Minute, 16 * mb, pace{100, 0}},
+		"a large state":                {pace{100, sustained}, ms, 600 * mb, pace{50, sustained + ms}},
+		"a huge state":                 {pace{100, 0}, time.Minute, 4000 * mb, pace{minPercent, 0}},
 	} {
-		if got := nextPercent(c.percent, c.took, c.live); got != c.want {
-			t.Errorf("%+v: got %d", c, got)
+		if got := c.before.next(c.took, c.live); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
 }

@@ -30,9 +30,9 @@ const (
 	snapshotsVariable = "ORRERY_SIMULATION_SNAPSHOTS" // entries between two snapshots; 0 or empty: the default
 )
 
-// sandboxed connects the agent to the sandbox's devices. The context ends when the sandbox orders
+// adaptToPlatform connects the agent to the sandbox's devices. The context ends when the sandbox orders
 // the agent to stop.
-func sandboxed(ctx context.Context, o *agent.Options) (context.Context, error) {
+func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, error) {
 	s := &simulation{knobs: knobs(os.Getenv(knobsVariable))}
 	version, err := parseVariable(applyVariable, 32)
 	if err != nil {

@@ -266,6 +266,9 @@ func showRestorePlan(w io.Writer, plan api.RestorePlan, runMissed bool) error {
 	if len(plan.Tokens) > 0 {
 		fmt.Fprintf(w, "these tokens of the snapshot become valid, even if they were revoked since: %s\n", strings.Join(plan.Tokens, ", "))
 	}
+	if len(plan.Workers) > 0 {
+		fmt.Fprintf(w, "these remote workers of the snapshot may connect, even if they were deleted since: %s\n", strings.Join(plan.Workers, ", "))
+	}
 	if plan.SchedulePaused {
 		fmt.Fprintln(w, "the schedule stays paused until orrery resume")
 	}

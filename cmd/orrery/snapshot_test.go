@@ -110,7 +110,7 @@ func TestSnapshots(t *testing.T) {
 
 func TestRestoreListsMissedWork(t *testing.T) {
 	var restores []string
-	plan := api.RestorePlan{SchedulePaused: true, Jobs: 3, Runs: 7, Missed: []api.MissedJob{{Job: "bill", From: noon, To: noon, Open: 1, Runs: 2}}}
+	plan := api.RestorePlan{SchedulePaused: true, Jobs: 3, Runs: 7, Missed: []api.MissedJob{{Job: "bill", From: noon, To: noon, Open: 1, Runs: 2}}, Workers: []string{"till"}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/snapshot:plan", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(plan) })
 	mux.HandleFunc("POST /v1/snapshot", func(_ http.ResponseWriter, r *http.Request) { restores = append(restores, r.URL.RawQuery) })
@@ -123,7 +123,7 @@ func TestRestoreListsMissedWork(t *testing.T) {
 		{"--force --run-missed", "executions that run because of --run-missed: 7"},
 	} {
 		_, stderr, code := run(t, string(snapshotOf(t, 1)), append([]string{"snapshot", "restore", "-"}, strings.Fields(test.flags)...)...)
-		for _, want := range []string{test.says, "bill  2027-01-31 12:00:00Z", "and 2 more jobs", "the schedule stays paused"} {
+		for _, want := range []string{test.says, "bill  2027-01-31 12:00:00Z", "and 2 more jobs", "the schedule stays paused", "deleted since: till"} {
 			if !strings.Contains(stderr, want) || (code == 0) != (test.flags != "") {
 				t.Errorf("%q: exit code %d, want %q in:\n%s", test.flags, code, want, stderr)
 			}

@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net/url"
 	"os"
 	"regexp"
 	"slices"
@@ -39,8 +41,11 @@ func tokenCreateCommand() *cobra.Command {
 		Long: "Create an API token. It is printed to stdout, once; only its hash is stored.\n\n" +
 			"--role says what it may do. The cluster keeps it: it has that role in one scope, and works on\nall members at once.\n\n" +
 			"With --file or --offline, it is a token of the configuration instead, which needs no running cluster, never\n" +
-			"expires, and has its role in all scopes. The members need the line with its hash.",
+			"expires, and has its role in all scopes. The members need the line with its hash.\n\n" +
+			"A token with the role worker only admits remote workers. They get its tags, and only those jobs of its\n" +
+			"scope that name one of them. They stay when it expires.",
 		Example: "  orrery token create ci --role write --scope shop --expires 90d\n" +
+			"  orrery token create berlin --role worker --scope shop --tag site=berlin --expires 7d\n" +
 			"  orrery token create root --role admin --file /etc/orrery/tokens",
 		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
@@ -50,11 +55,23 @@ func tokenCreateCommand() *cobra.Command {
 			return err
 		}
 		fmt.Fprintln(cmd.OutOrStdout(), token)
+		if created.Role == api.RoleWorker {
+			printWorkerSteps(cmd.ErrOrStderr(), created, c.Address())
+			return nil
+		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; it has the role %s in scope %s until %s\n", created.Role, created.Scope, created.ExpiresAt.Format(time.DateOnly))
 		return nil
 	})
 	inCluster := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		switch worker := request.Role == api.RoleWorker; {
+		case worker && (file != "" || offline):
+			return usagef("--role worker cannot be combined with --file or --offline: only a token of the cluster admits remote workers")
+		case worker && len(request.Tags) == 0:
+			return usagef("--role worker needs a --tag, such as --tag site=berlin: its workers get only the jobs that name one")
+		case !worker && len(request.Tags) > 0:
+			return usagef("--tag needs --role worker")
+		}
 		if token = auth.NewToken(); stdin {
 			data, err := readAll(cmd.InOrStdin(), "-", maxImportedToken)
 			if err != nil {
@@ -82,8 +99,9 @@ func tokenCreateCommand() *cobra.Command {
 		return printTokenLine(cmd, names[0], flag, strings.Join(roles, "+"), token, file)
 	}
 	f := cmd.Flags()
-	f.StringVar(&request.Role, "role", "", "read, run, write or admin, each including those before it; or ping or proxy")
-	completeFlag(cmd, "role", "read", "run", "write", "admin", "ping", "proxy")
+	f.StringVar(&request.Role, "role", "", "read, run, write or admin, each including those before it; or ping, proxy or worker")
+	completeFlag(cmd, "role", "read", "run", "write", "admin", "ping", "proxy", "worker")
+	f.Var((*tagsFlag)(&request.Tags), "tag", "with --role worker: a tag of its workers; repeatable")
 	f.StringSliceVar(&scopes, "scope", nil, "a defined `scope`, or '*' for all (default: the only one that you administer)")
 	f.Var((*daysFlag)(&request.Expires), "expires", "how long a token of the cluster is valid, at most a year")
 	f.Lookup("expires").DefValue = "90d"
@@ -91,6 +109,42 @@ func tokenCreateCommand() *cobra.Command {
 	f.BoolVar(&offline, "offline", false, "create a token of the configuration, and print its line to stderr")
 	f.BoolVar(&stdin, "stdin", false, "read an existing token from stdin, such as the ping key of another service")
 	return cmd
+}
+
+// tagsFlag collects tags. Unlike pflag's map, it refuses to drop the first of two values.
+type tagsFlag map[string]string
+
+func (*tagsFlag) Type() string     { return "name=value" }
+func (t *tagsFlag) String() string { return joinTags(*t) }
+
+func (t *tagsFlag) Set(text string) error {
+	if *t == nil {
+		*t = tagsFlag{}
+	}
+	for tag := range strings.SplitSeq(text, ",") {
+		name, value, ok := strings.Cut(tag, "=")
+		if _, twice := (*t)[name]; !ok || twice {
+			return errors.New("expected name=value, such as site=berlin, and each name once")
+		}
+		(*t)[name] = value
+	}
+	return nil
+}
+
+// printWorkerSteps says how to get from a new token to a job on a remote worker. address is where the token was created.
+func printWorkerSteps(w io.Writer, t api.Token, address string) {
+	connect := "https://ADDRESS-OF-THE-API"
+	if u, err := url.Parse(address); err == nil && u.Scheme == "https" {
+		connect = "https://" + u.Host + u.EscapedPath() // without a password, which is an admin's token
+	}
+	jobs := "jobs of scope " + t.Scope
+	if t.Scope == orrery.AllScopes {
+		jobs = "jobs of any scope"
+	}
+	fmt.Fprintf(w, "the token is shown only once; it admits remote workers until %s\n"+
+		"on each worker, save it as /etc/orrery/token, put this in orrery.yml, and start the agent:\n\n"+
+		"connect: %s\nconnect-token-file: /etc/orrery/token\n\n"+
+		"they get only the %s that name one of these tags: %s\n", t.ExpiresAt.Format(time.DateOnly), connect, jobs, joinTags(t.Tags))
 }
 
 // An imported token must be too long to guess: the ping keys of Healthchecks have 22 characters.
@@ -144,11 +198,12 @@ func tokenListCommand() *cobra.Command {
 	var scope string
 	list := func(c *client.Client, ctx context.Context) ([]api.Token, error) { return c.Tokens(ctx, scope) }
 	cmd := listCommand("list", "List the cluster's tokens and logins, and when they were last used", false, list, func(all []api.Token) printer.Table {
-		t := printer.Table{Columns: []string{"ID", "NAME", "SCOPE", "ROLE", "BY", "EXPIRES", "LAST USED"}}
+		t := printer.Table{Columns: []string{"ID", "NAME", "SCOPE", "ROLE", "BY", "EXPIRES", "LAST USED", "TAGS", "WORKERS"}}
 		for _, token := range all {
-			t.Add(token.ID, token.Name, orDash(token.Scope), cmp.Or(token.Role, "login"), token.By, token.ExpiresAt, cmp.Or(token.LastUsed, "never"))
+			t.Add(token.ID, token.Name, orDash(token.Scope), cmp.Or(token.Role, "login"), token.By, token.ExpiresAt, cmp.Or(token.LastUsed, "never"),
+				orDash(joinTags(token.Tags)), orDash(len(token.Workers)))
 		}
-		return t
+		return t.WithoutEmpty("TAGS", "WORKERS")
 	})
 	cmd.Flags().StringVar(&scope, "scope", "", "list only the tokens of this scope")
 	return cmd
@@ -157,9 +212,10 @@ func tokenListCommand() *cobra.Command {
 func tokenDeleteCommand() *cobra.Command {
 	var by, scope string
 	cmd := withClient(&cobra.Command{
-		Use:     "delete NAME | ID | --by PERSON",
-		Short:   "Delete a token or login, or all of a person",
-		Long:    "Delete a token or login of the cluster, which revokes it. To delete one of the configuration, remove its line and reload.",
+		Use:   "delete NAME | ID | --by PERSON",
+		Short: "Delete a token or login, or all of a person",
+		Long: "Delete a token or login of the cluster, which revokes it. To delete one of the configuration, remove its line and reload.\n" +
+			"The remote workers that a token has admitted stay until `orrery member delete`.",
 		Example: "  orrery token delete ci --scope shop\n  orrery token delete --by anna@example.com",
 		Args:    checkArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: completeFirst(func(ctx context.Context, c *client.Client) ([]string, error) {

@@ -12,10 +12,18 @@ servers: 3
 # Members that only run jobs.
 agents: 0
 
+# With connect, the release has no servers or agents, but only remote workers of the cluster at that address.
+remote:
+  connect: "" # such as https://orrery.example.com
+  workers: 1
+  privateCA: false # trust the CA in the secret's key ca.crt
+  proxy: "" # HTTPS_PROXY
+  noProxy: "" # NO_PROXY, for the requests of jobs
+
 # Keys of orrery.yml for all members, such as timezone: Europe/Berlin. A change restarts the pods one at a time.
 config: {}
 
-# An existing secret with the keys encrypt and api-token. It is mounted at /etc/orrery.
+# An existing secret with the keys encrypt and api-token, or connect-token for remote workers. It is mounted at /etc/orrery.
 secret: orrery
 
 # The disk of each member. Kubernetes does not allow changing it in an upgrade.

@@ -22,3 +22,7 @@ encrypt-file: /etc/orrery/encrypt
 #bind-addr: "{{ GetPrivateIP }}:8946"
 #retry-join: [10.0.0.1, 10.0.0.2, 10.0.0.3]
 #tags: {role: web}
+
+# A remote worker, which only dials out and has no cluster secret. Replace this whole file with these lines:
+#connect: https://orrery.example.com
+#connect-token-file: /etc/orrery/token

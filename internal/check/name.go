@@ -112,3 +112,19 @@ func WarnName(name string) string {
 	}
 	return ""
 }
+
+// maxMemberName is short enough for certificates, URL paths and tables.
+const maxMemberName = 128
+
+// MemberName checks the name of a member. The error has code Invalid, and does not repeat the name.
+func MemberName(name string) error {
+	if len(name) > maxMemberName || strings.Trim(name, ".") == "" {
+		return Invalidf("expected 1 to %d letters, digits, '-', '.' and '_'", maxMemberName)
+	}
+	for i, r := range name {
+		if !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("-._", r)) {
+			return Invalidf("%q at byte %d: expected letters, digits, '-', '.' and '_'", r, i)
+		}
+	}
+	return nil
+}

@@ -20,6 +20,7 @@ const (
 	Retry           // the next attempt of a run that has started
 	Repair
 	TestRun // of a draft, outside the state
+	Item    // or member that waits for its turn in a run that has started
 
 	// Sources is their number.
 	Sources
@@ -32,6 +33,7 @@ type Effect string
 const (
 	Passes    Effect = "passes"    // it starts all the same
 	Waits     Effect = "waits"     // until the condition is met
+	Inherits  Effect = "inherits"  // the effect on its run's source
 	Overlap   Effect = "policy"    // the job's overlap decides
 	Misfire   Effect = "misfire"   // it waits, and after a while the job's misfire decides
 	Refused   Effect = "refused"   // the request fails
@@ -72,6 +74,7 @@ var table = [...]Rules{
 	{"retry", Passes, Passes, Passes, Passes, Passes, Waits, Waits, Waits, Keeps, Keeps, Cancelled},
 	{"repair", Passes, Passes, Passes, Passes, Waits, Waits, Waits, Waits, Follows, Fails, Cancelled},
 	{"test run", Passes, Passes, Passes, Passes, Refused, Refused, Refused, Refused, Keeps, Keeps, Keeps},
+	{"item", Inherits, Inherits, Inherits, Passes, Passes, Waits, Waits, Waits, Keeps, Keeps, Cancelled},
 }
 
 // Nor does a new source, until it has a row.

@@ -34,9 +34,15 @@ func WaitOf(x *orrerypb.ExecutionRecord) Wait {
 	runs := func(slot *orrerypb.SlotRecord) bool {
 		return execution.State(slot.GetState()) == execution.StateRunning
 	}
-	switch {
-	case x.GetOutcome() != uint32(execution.OutcomeNone), slices.ContainsFunc(x.GetSlots(), runs):
+	switch p := x.GetProgress(); {
+	case x.GetOutcome() != uint32(execution.OutcomeNone), p.GetRunning() > 0, slices.ContainsFunc(x.GetSlots(), runs):
 		return ""
+	case p.GetBackoff() > 0:
+		return ForRetry
+	case p.GetHeld() != "":
+		return Wait(p.GetHeld())
+	case p != nil:
+		return ForMember
 	case slices.ContainsFunc(x.GetSlots(), func(slot *orrerypb.SlotRecord) bool { return slot.GetN() > 0 }):
 		return ForRetry
 	case len(x.GetWaitsFor()) > 0:

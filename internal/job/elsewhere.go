@@ -51,6 +51,7 @@ func (j Job) checkElsewhere(cfg ClusterConfig) error {
 		{"retry", j.Retry != plain.Retry}, {"on_lost", j.OnLost != plain.OnLost}, {"delivery", j.Delivery != plain.Delivery},
 		{"timeout", j.Timeout != 0}, {"kill_grace", j.KillGrace != plain.KillGrace},
 		{"needs", len(j.Needs) > 0}, {"wait_for", len(j.WaitFor) > 0}, {"params", len(j.Params) > 0}, {"triggers", len(j.Triggers) > 0},
+		{"each", !j.Each.IsZero()}, {"parallel", j.Parallel != Parallel{}}, {"stop_after", j.StopAfter != 0},
 		{"pause_after", j.PauseAfter != 0}, {"ephemeral", j.Ephemeral}, {"processors", len(j.Processors) > 0},
 	} {
 		if field.set {

@@ -72,6 +72,10 @@ type Job struct {
 	Uses       map[string]int64 // amounts that each attempt holds, by name: see Resource
 	PauseAfter int              // failures in a row after which the job is paused; 0: never
 
+	Each      Each     // the items of a run
+	Parallel  Parallel // how many items or members of a run are in progress at once
+	StopAfter int      // failed items or members after which no more start; 0: never
+
 	Executor       string
 	ExecutorConfig map[string]string
 	Processors     map[string]map[string]string
@@ -257,11 +261,11 @@ func (j Job) SameWork(other Job) bool {
 		maps.EqualFunc(j.Processors, other.Processors, maps.Equal)
 }
 
-// Placement returns where the job runs. With CompatDkron or cfg.DkronPlacement, a job whose tags
-// give no count runs on every matching member.
+// Placement returns where the job runs. With CompatDkron or cfg.DkronPlacement, a job without items
+// whose tags give no count runs on every matching member.
 func (j Job) Placement(cfg ClusterConfig) placement.Placement {
-	p := placement.Placement{Tags: j.Tags, Targets: j.Targets, Executor: j.Executor, Uses: j.Uses, Params: j.TakesParams()}
-	if placement.AskedCount(p.Tags) == 0 && (cfg.DkronPlacement && j.Compat != schedule.CompatNone || j.asDkron(cfg)) {
+	p := placement.Placement{Tags: j.Tags, Targets: j.Targets, Executor: j.Executor, Uses: j.Uses, Params: j.TakesParams(), Items: !j.Each.IsZero(), Scope: j.Scope()}
+	if !p.Items && placement.AskedCount(p.Tags) == 0 && (cfg.DkronPlacement && j.Compat != schedule.CompatNone || j.asDkron(cfg)) {
 		p.Targets = placement.TargetsAll
 	}
 	return p

@@ -188,18 +188,19 @@ func checkValueText(field, text string) error {
 }
 
 func (j Job) checkParams(ClusterConfig) error {
-	if len(j.Params) > MaxValues {
-		return check.Fieldf("params", "%d entries: must be at most %d", len(j.Params), MaxValues)
+	params := j.AllParams()
+	if len(params) > MaxValues {
+		return check.Fieldf("params", "%d entries: must be at most %d", len(params), MaxValues)
 	}
 	defaults := 0
-	for _, name := range j.Params.Names() {
-		p, field := j.Params[name], "params."+name
+	for _, name := range params.Names() {
+		p, field := params[name], "params."+name
 		switch {
 		case !isParamName.MatchString(name):
 			return check.Entryf("params", name, "expected a name of up to 64 lower-case letters, digits and '_' that begins with a letter")
 		case name == DateParam:
 			return check.Fieldf("params.date", `every run has a date, as $ORRERY_DATE and {{param "date"}}; use that, or choose another name`)
-		case p.Default == nil && j.Schedule != "" && j.Schedule != "@manually":
+		case p.Default == nil && !j.Each.takes(name, p) && j.Schedule != "" && j.Schedule != "@manually":
 			return check.Missingf(field+".default", "scheduled runs get no values; add a default, or remove the schedule")
 		}
 		if err := p.checkDeclared(field); err != nil {
@@ -242,7 +243,9 @@ func (p Param) checkDeclared(field string) error {
 func (p Param) path(name string) string { return cmp.Or(p.From, name) }
 
 // TakesParams reports whether the job's runs need a member that knows parameters.
-func (j Job) TakesParams() bool { return len(j.Params) > 0 || j.paramsInOptions() != nil }
+func (j Job) TakesParams() bool {
+	return len(j.Params) > 0 || j.Each.Name != "" || j.paramsInOptions() != nil
+}
 
 // paramsInOptions returns the names in the references of the job's options.
 func (j Job) paramsInOptions() []string {
@@ -255,8 +258,8 @@ func (j Job) paramsInOptions() []string {
 // checkParamsInOptions rejects a reference to a parameter that the job does not declare.
 func (j Job) checkParamsInOptions() error {
 	for _, name := range j.paramsInOptions() {
-		if _, declared := j.Params[name]; !declared && name != DateParam {
-			return check.Within("executor_config", j.Params.unknown(name))
+		if _, declared := j.commandParams()[name]; !declared && name != DateParam {
+			return check.Within("executor_config", j.commandParams().unknown(name))
 		}
 	}
 	return nil
@@ -291,7 +294,10 @@ var pathVariable = regexp.MustCompile(`\$\{?path\b`)
 // warnSecondShell warns of a value that becomes part of a script, where it can run as code. Only
 // free text can.
 func (j Job) warnSecondShell() []string {
-	free := slices.DeleteFunc(j.Params.Names(), func(name string) bool { return j.Params[name].Type != ParamText || j.Params[name].Choices != nil })
+	params := j.commandParams()
+	free := slices.DeleteFunc(params.Names(), func(name string) bool {
+		return params[name].Type != ParamText || params[name].Choices != nil || j.Each.From == "" && j.Each.takes(name, params[name])
+	})
 	if len(free) == 0 || j.Executor != option.ExecutorShell && j.Executor != option.ExecutorDocker {
 		return nil
 	}
@@ -314,13 +320,19 @@ func (j Job) AttemptOptions() map[string]string {
 	return option.Guard(j.ExecutorConfig)
 }
 
+// ConnectionOptions returns the options with which a member can connect for a call before it starts, and a key that is
+// the same for equal ones. They are nil if it cannot, and never contain a secret.
+func (j Job) ConnectionOptions() (options map[string]string, key string) {
+	return option.OfConnection(j.Executor, j.ExecutorConfig)
+}
+
 // checkArguments rejects values that a container's arguments cannot have.
 func (j Job) checkArguments() error {
 	if !j.HasArguments() {
 		return nil
 	}
 	isSecret := map[string]bool{}
-	for name, p := range j.Params {
+	for name, p := range j.commandParams() {
 		isSecret[name] = p.Secret
 	}
 	return option.CheckFilledIn(j.ExecutorConfig, isSecret)

@@ -34,6 +34,8 @@ const (
 	SourceResult  ValueSource = "result"  // of the first needed job that has it
 	SourceRoot    ValueSource = "root"    // a parameter of the run that began the chain
 	SourceDefault ValueSource = "default" // of the definition
+
+	SourceItem ValueSource = "item" // see Each.Values
 )
 
 // String describes the value without showing a secret: rows=12 from import 41.
@@ -182,17 +184,20 @@ func parseValues(text []byte) (map[string]string, error) {
 // rawTexts unquotes strings, leaves out null, and keeps all else as compact JSON.
 func rawTexts(object map[string]json.RawMessage) (values map[string]string) {
 	for name, raw := range object {
-		var text string
-		if json.Unmarshal(raw, &text) != nil {
-			var compact bytes.Buffer
-			_ = json.Compact(&compact, raw) // it was parsed before
-			text = compact.String()
-		}
 		if string(raw) != "null" {
-			values = withEntry(values, name, text)
+			values = withEntry(values, name, rawText(raw))
 		}
 	}
 	return values
+}
+
+func rawText(raw json.RawMessage) (text string) {
+	if json.Unmarshal(raw, &text) == nil {
+		return text
+	}
+	var compact bytes.Buffer
+	_ = json.Compact(&compact, raw) // it was parsed before
+	return compact.String()
 }
 
 // ParseValues parses a JSON object of values by name. Numbers keep their spelling, lists and

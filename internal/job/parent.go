@@ -25,6 +25,8 @@ type Parent struct {
 	Output    []byte
 	Results   map[string]string
 
+	ItemsLeftOut int // items whose results did not fit
+
 	// See [execution.Handed].
 	Stdout []byte
 	Cut    bool
@@ -100,6 +102,8 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 	switch {
 	case written && (strings.Contains(v.Text, option.Redacted) || unreadable && strings.Contains(all[name], option.Redacted)):
 		err = errMaskedResult
+	case written && p.ItemsLeftOut > 0 && (path == name || !found): // a sum over some of the items would be silently wrong
+		err = fmt.Errorf("lacks %d items, as the results of all may total at most %d bytes; let the items store their results elsewhere", p.ItemsLeftOut, MaxValueBytes)
 	case written, name != outputResult, path == outputResult:
 	case strings.Contains(v.Text, option.Redacted):
 		err = errMaskedOutput
@@ -127,16 +131,48 @@ func (p Parent) ResultPath(path string) (name, rest string) {
 
 // pathIn returns the path at which a parameter looks in the results of a needed job. ok is false if it names another job.
 func (j Job) pathIn(parent, param string) (path string, named, ok bool) {
+	return j.pathAmongNeeds(parent, j.Params[param].path(param))
+}
+
+func (j Job) pathAmongNeeds(parent, from string) (path string, named, ok bool) {
 	jobs := make([]string, len(j.Needs))
 	for i, need := range j.Needs {
 		jobs[i] = need.Job
 	}
-	job, path := inJobs(j.Params[param].path(param), jobs)
+	job, path := inJobs(from, jobs)
 	return path, job == parent, job == "" || job == parent
 }
 
+// resultReaders returns the parameters of the job and, under the name of the item, one for a list that is a result.
+func (j Job) resultReaders() Params {
+	if !j.listIsResult() {
+		return j.Params
+	}
+	return withEntry(maps.Clone(j.Params), j.Each.Name, Param{From: j.Each.From})
+}
+
+func (j Job) listIsResult() bool {
+	first, _, _ := strings.Cut(j.Each.From, ".")
+	_, isParam := j.Params[first]
+	return first != "" && !isParam
+}
+
+// TakesList reports whether the job may take its items from the results of a needed job.
+func TakesList(j Job, parent string) bool {
+	_, _, ok := j.pathAmongNeeds(parent, j.Each.From)
+	return ok && j.listIsResult()
+}
+
+// TakesResult reports whether a parameter of the job may look into a result of a needed job.
+func TakesResult(j Job, parent, result string) bool {
+	return slices.ContainsFunc(j.Params.Names(), func(name string) bool {
+		path, _, ok := j.pathIn(parent, name)
+		return ok && strings.HasPrefix(path+".", result+".")
+	})
+}
+
 // RenameInPaths returns the From of each parameter that names a needed job, for when that job has another name. ambiguous
-// is a parameter that would then mean another result, or "".
+// is a parameter that would then mean another result, or "". The name of the item stands for the From of Each.
 func RenameInPaths(j Job, from, to string) (paths map[string]string, ambiguous string) {
 	var before, after []string
 	renamed := func(job string) string {
@@ -149,8 +185,9 @@ func RenameInPaths(j Job, from, to string) (paths map[string]string, ambiguous s
 		before, after = append(before, need.Job), append(after, renamed(need.Job))
 	}
 	paths = map[string]string{}
-	for _, name := range j.Params.Names() {
-		path := j.Params[name].From
+	readers := j.resultReaders()
+	for _, name := range readers.Names() {
+		path := readers[name].From
 		job, rest := inJobs(path, before)
 		if job == from {
 			path = to + "." + rest
@@ -197,5 +234,8 @@ func (j Job) CheckParent(parent Parent, root Given) error {
 		}
 	}
 	_, err := own.Resolve(Given{}, root, []Parent{parent})
+	if _, named, _ := j.pathAmongNeeds(parent.Job, j.Each.From); err == nil && j.listIsResult() && (named || len(j.Needs) == 1) {
+		_, err = j.Each.Items(nil, []Parent{parent})
+	}
 	return err
 }

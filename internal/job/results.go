@@ -20,8 +20,17 @@ var isResultName = regexp.MustCompile(`^[A-Za-z_][\w.-]*$`)
 // lines and spaces around values are ignored; of several lines for a name, the last counts. The
 // error has code Invalid, and shows no value.
 func ParseResults(content []byte) (results map[string]string, err error) {
-	if len(content) > MaxValueBytes {
-		return nil, errResultsTooLong
+	return ParseResultsUpTo(content, MaxValueBytes)
+}
+
+// MaxResultsWithList is the size in bytes of the results from which a job takes its items. Each item has four more bytes for
+// its quotes and separator.
+const MaxResultsWithList = MaxValueBytes + MaxListBytes + 4*MaxItems
+
+// ParseResultsUpTo is ParseResults with another limit in bytes than MaxValueBytes.
+func ParseResultsUpTo(content []byte, limit int) (results map[string]string, err error) {
+	if len(content) > limit {
+		return nil, resultsTooLong(limit)
 	}
 	if bytes.HasPrefix(bytes.TrimSpace(content), []byte("{")) {
 		if results, err = parseValues(content); err != nil {
@@ -37,21 +46,30 @@ func ParseResults(content []byte) (results map[string]string, err error) {
 			}
 		}
 	}
-	if err := CheckResults(results); err != nil {
+	if err := checkResults(results, limit); err != nil {
 		return nil, err
 	}
 	return results, nil
 }
 
-var errResultsTooLong = check.Invalidf("results: too long: they may total at most %d bytes; hand on a reference to the data instead", MaxValueBytes)
+func resultsTooLong(limit int) error {
+	return check.Invalidf("results: too long: they may total at most %d bytes; hand on a reference to the data instead", limit)
+}
 
 // CheckResults checks the names, number and size of results. The error has code Invalid.
-func CheckResults(results map[string]string) error {
+func CheckResults(results map[string]string) error { return checkResults(results, MaxValueBytes) }
+
+// CheckReportedResults is CheckResults for what a member reports: that may hold a list, and masks may have made it longer.
+func CheckReportedResults(results map[string]string) error {
+	return checkResults(results, 2*MaxResultsWithList)
+}
+
+func checkResults(results map[string]string, limit int) error {
 	switch {
 	case len(results) > MaxValues:
 		return check.Invalidf("results: %d values: must be at most %d", len(results), MaxValues)
-	case sizeOf(results) > MaxValueBytes:
-		return errResultsTooLong
+	case sizeOf(results) > limit:
+		return resultsTooLong(limit)
 	}
 	for _, name := range slices.Sorted(maps.Keys(results)) {
 		if !isResultName.MatchString(name) {

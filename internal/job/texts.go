@@ -43,8 +43,12 @@ func (j Job) texts() []fieldText {
 	for _, entry := range j.Days.Except {
 		all = append(all, fieldText{"days.except", "", entry})
 	}
-	for _, name := range j.Params.Names() {
-		p := j.Params[name]
+	if !j.Each.IsZero() { // its list has a limit of its own
+		all = append(all, fieldText{"each", "", j.Each.Name}, fieldText{"each", j.Each.Name, j.Each.From})
+	}
+	params := j.AllParams()
+	for _, name := range params.Names() {
+		p := params[name]
 		for _, text := range append([]string{name, p.From, p.About, *cmp.Or(p.Default, new(""))}, p.Choices...) {
 			all = append(all, fieldText{"params", name, text})
 		}

@@ -75,6 +75,8 @@ var jobChecks = []func(Job, ClusterConfig) error{
 	Job.checkWaitFor,
 	Job.checkFinishBy,
 	Job.checkParams,
+	Job.checkEach,
+	Job.checkTurns,
 	Job.checkTriggers,
 	Job.checkUses,
 	Job.checkExecutor,
@@ -116,7 +118,7 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 	if j.FinishBy != "" && (j.Notify.On == NotifyNever || j.Notify.When != 0 && j.Notify.When&NewsLate == 0) {
 		all = append(all, "finish_by: nobody is notified if the job is late; add late to notify.when")
 	}
-	return slices.Concat(all, schedule.WarnDays(j.Days), j.warnOwner(), j.warnParams(), j.warnSecondShell(), j.OptionWarnings(), j.Notify.Warnings())
+	return slices.Concat(all, schedule.WarnDays(j.Days), j.warnOwner(), j.warnParams(), j.warnEach(), j.warnSecondShell(), j.OptionWarnings(), j.Notify.Warnings())
 }
 
 func (j Job) checkTexts(ClusterConfig) error {

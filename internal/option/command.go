@@ -195,6 +195,9 @@ func expansionIn(text, program string) string {
 	if strings.Contains(text, "`") && !slices.Contains(quoteNames, program) {
 		return "`"
 	}
+	if !strings.Contains(text, "$") { // spares most words the regular expression
+		return ""
+	}
 	found := expansion.FindStringSubmatch(text)
 	switch {
 	case found == nil:

@@ -46,6 +46,9 @@ func (c *Confinement) On(m Candidate) *Confinement {
 // noUser is in no run-as, whose entries have no commas.
 const noUser = ","
 
+// Nowhere returns a confinement that admits no member.
+func Nowhere() *Confinement { return &Confinement{User: noUser} }
+
 func (c *Confinement) hasTags(tags map[string]string) bool {
 	for key, tag := range c.Members {
 		if has, _ := requireTag(key, tag).matchedBy(tags); !has {

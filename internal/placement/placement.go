@@ -17,7 +17,9 @@ type Placement struct {
 
 	Uses   map[string]int64 // what it needs of each member; the caller removes the cluster's resources
 	Params bool             // a member must know parameters
+	Items  bool             // a member must know items
 
+	Scope       string       // of the job; see [Remote.Takes]
 	Confinement *Confinement // set by the caller, who knows the job's scope
 }
 
@@ -49,10 +51,13 @@ type Candidate struct {
 
 	Has, Used map[string]int64 // its resources other than slots
 	NoParams  bool             // it is of a release that knows no parameters, and no scopes
+	NoItems   bool             // it is of a release that knows no items
 
 	RunAs        string // as configured: the users that it runs jobs as, comma-separated
 	UsersUnknown bool   // RunAs is not known, and taken to list every user
 	TagsLost     bool   // gossip has yet to bring its tags, so it may be any scope's member
+
+	Remote Remote
 }
 
 // Count returns how many members an execution runs on if enough match; 0 means all that match.
@@ -198,7 +203,8 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 
 // able reports whether a member could do the work if it were idle.
 func (p Placement) able(c *Candidate) bool {
-	return c.offers(p.Executor) && !(p.Params && c.NoParams) && (len(p.Uses) == 0 || p.exceeds(c) == "") && (p.Confinement == nil || p.Confinement.Admits(*c))
+	return c.Remote.Takes(p) && c.offers(p.Executor) && !(p.Params && c.NoParams) && !(p.Items && c.NoItems) &&
+		(len(p.Uses) == 0 || p.exceeds(c) == "") && (p.Confinement == nil || p.Confinement.Admits(*c))
 }
 
 func (c *Candidate) slotsFull() bool { return c.Slots > 0 && c.Running >= c.Slots }

@@ -29,6 +29,7 @@ const (
 	TooSmall                     // it has less of a resource than the job uses, even when idle
 	Draining                     // it gets no new work
 	Full                         // it has too little of a resource free, slots included
+	NotNamed                     // it is a remote worker, and the job is not meant for it; this is checked after OutOfScope
 )
 
 // Obstacle is why one candidate cannot run the work now. The zero value means that it can.
@@ -78,6 +79,9 @@ func ShortfallOf(p Placement, candidates []Candidate) Shortfall {
 	if len(match) == 0 {
 		return missingTags(required, candidates)
 	}
+	if named := slices.DeleteFunc(slices.Clone(match), func(c Candidate) bool { return !c.Remote.Takes(p) }); len(named) > 0 {
+		match = named // the others would hide the reason
+	}
 	offer := slices.DeleteFunc(slices.Clone(match), func(c Candidate) bool { return !c.offers(p.Executor) })
 	if len(offer) == 0 {
 		return on(MissingExecutor, "no matching member offers the executor "+check.Shorten(p.Executor)+": ", match)
@@ -124,10 +128,14 @@ func ObstacleOf(p Placement, c Candidate) Obstacle {
 		return Obstacle{MissingTag, "lacks the tag " + check.AndList(unmet[:min(len(unmet), shownTags)]) + "; it has " + actualTags(required, c.Tags)}
 	case !p.Confinement.Admits(c):
 		return Obstacle{OutOfScope, p.Confinement.Against(c)}
+	case !c.Remote.Takes(p):
+		return Obstacle{NotNamed, c.Remote.against(p)}
 	case !c.offers(p.Executor):
 		return Obstacle{MissingExecutor, "lacks the executor " + check.Shorten(p.Executor)}
 	case p.Params && c.NoParams:
 		return Obstacle{TooOld, "must be upgraded to run jobs with parameters"}
+	case p.Items && c.NoItems:
+		return Obstacle{TooOld, "must be upgraded to run jobs with each"}
 	case short != "":
 		has, _ := c.amounts(short)
 		return Obstacle{TooSmall, "has " + FormatAmount(short, has) + " of " + short + ", and the job uses " + FormatAmount(short, p.Uses[short])}

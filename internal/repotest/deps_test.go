@@ -41,10 +41,10 @@ var mayImport = map[string][]string{
 
 	"proto/orrerypb":         {},
 	"proto":                  {".", "proto/orrerypb"},
-	"store":                  {".", "internal/attention", "internal/gate", "proto", "proto/orrerypb"},
+	"store":                  {".", "internal/attention", "internal/gate", "internal/schedule", "proto", "proto/orrerypb"},
 	"store/logtest":          {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest":        {".", "proto", "proto/orrerypb", "store"},
-	"actors":                 {".", "proto", "proto/orrerypb", "store"},
+	"actors":                 {".", "internal/job", "internal/placement", "proto", "proto/orrerypb", "store"},
 	"actors/envtest":         {"proto/orrerypb", "actors"},
 	"actors/supervisortest":  {".", "proto/orrerypb", "actors"},
 	"scenarios":              {},

@@ -3,7 +3,6 @@ package schedule
 import (
 	"cmp"
 	"fmt"
-	"hash/fnv"
 	"slices"
 	"strconv"
 	"strings"
@@ -106,6 +105,9 @@ type parser struct {
 	days     *dayRule // nil: every day is allowed
 	dates    dates    // what sets of numbers cannot express: L, W, #, years
 	interval bool     // second, minute or hour has a *, a range or a step
+
+	listsDraws bool // see DrawsOf
+	draws      Draws
 
 	semantic bool // the error is not about syntax
 	neverDue bool // the error is that no time matches
@@ -501,15 +503,14 @@ func (p *parser) drawn(f cronField, item string, step int, stepped bool) (v fiel
 	return v, nil
 }
 
-// draw returns a number below n that depends only on the job's name and the field: jobs that
-// use ~ are spread evenly, and their values never change.
+// draw returns the number below n that the job's name draws for a field.
 func (p *parser) draw(f cronField, n int) int {
-	if p.spec.Compat == CompatDkron {
-		return int(dkronSeed(p.spec.Name) % uint64(n))
+	d := draw{field: f.name, among: n, compat: p.spec.Compat}
+	if p.listsDraws {
+		p.draws = append(p.draws, d)
+		return 0 // the least value is valid if any is, so the parser gets to all draws
 	}
-	h := fnv.New64a()
-	fmt.Fprintf(h, "%s\x00%s", p.spec.Name, f.name)
-	return int(h.Sum64() % uint64(n))
+	return d.of(p.spec.Name)
 }
 
 // bounds parses the two ends of a range.

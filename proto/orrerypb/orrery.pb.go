@@ -79,6 +79,10 @@ type Job struct {
 	Uses            map[string]int64       `protobuf:"bytes,48,rep,name=uses,proto3" json:"uses,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	PauseAfter      int64                  `protobuf:"varint,49,opt,name=pause_after,json=pauseAfter,proto3" json:"pause_after,omitempty"`
 	Legacy          bool                   `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"` // Apply ignores it, so it needs no version
+	Each            *Each                  `protobuf:"bytes,220,opt,name=each,proto3" json:"each,omitempty"`     // version 7, as are the following
+	Parallel        int64                  `protobuf:"varint,221,opt,name=parallel,proto3" json:"parallel,omitempty"`
+	ParallelPercent bool                   `protobuf:"varint,222,opt,name=parallel_percent,json=parallelPercent,proto3" json:"parallel_percent,omitempty"`
+	StopAfter       int64                  `protobuf:"varint,223,opt,name=stop_after,json=stopAfter,proto3" json:"stop_after,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -456,6 +460,110 @@ func (x *Job) GetLegacy() bool {
 	return false
 }
 
+func (x *Job) GetEach() *Each {
+	if x != nil {
+		return x.Each
+	}
+	return nil
+}
+
+func (x *Job) GetParallel() int64 {
+	if x != nil {
+		return x.Parallel
+	}
+	return 0
+}
+
+func (x *Job) GetParallelPercent() bool {
+	if x != nil {
+		return x.ParallelPercent
+	}
+	return false
+}
+
+func (x *Job) GetStopAfter() int64 {
+	if x != nil {
+		return x.StopAfter
+	}
+	return 0
+}
+
+type Each struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	List          []string               `protobuf:"bytes,2,rep,name=list,proto3" json:"list,omitempty"`
+	From          string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
+	Shards        int64                  `protobuf:"varint,4,opt,name=shards,proto3" json:"shards,omitempty"`
+	Params        map[string]*Param      `protobuf:"bytes,5,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Each) Reset() {
+	*x = Each{}
+	mi := &file_orrery_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Each) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Each) ProtoMessage() {}
+
+func (x *Each) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Each.ProtoReflect.Descriptor instead.
+func (*Each) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Each) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Each) GetList() []string {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+func (x *Each) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Each) GetShards() int64 {
+	if x != nil {
+		return x.Shards
+	}
+	return 0
+}
+
+func (x *Each) GetParams() map[string]*Param {
+	if x != nil {
+		return x.Params
+	}
+	return nil
+}
+
 // Param mirrors orrery.Param.
 type Param struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -472,7 +580,7 @@ type Param struct {
 
 func (x *Param) Reset() {
 	*x = Param{}
-	mi := &file_orrery_proto_msgTypes[1]
+	mi := &file_orrery_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -484,7 +592,7 @@ func (x *Param) String() string {
 func (*Param) ProtoMessage() {}
 
 func (x *Param) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[1]
+	mi := &file_orrery_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -497,7 +605,7 @@ func (x *Param) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Param.ProtoReflect.Descriptor instead.
 func (*Param) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{1}
+	return file_orrery_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Param) GetType() uint32 {
@@ -560,7 +668,7 @@ type JobTrigger struct {
 
 func (x *JobTrigger) Reset() {
 	*x = JobTrigger{}
-	mi := &file_orrery_proto_msgTypes[2]
+	mi := &file_orrery_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -572,7 +680,7 @@ func (x *JobTrigger) String() string {
 func (*JobTrigger) ProtoMessage() {}
 
 func (x *JobTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[2]
+	mi := &file_orrery_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -585,7 +693,7 @@ func (x *JobTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobTrigger.ProtoReflect.Descriptor instead.
 func (*JobTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{2}
+	return file_orrery_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *JobTrigger) GetKind() string {
@@ -614,7 +722,7 @@ type Values struct {
 
 func (x *Values) Reset() {
 	*x = Values{}
-	mi := &file_orrery_proto_msgTypes[3]
+	mi := &file_orrery_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -626,7 +734,7 @@ func (x *Values) String() string {
 func (*Values) ProtoMessage() {}
 
 func (x *Values) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[3]
+	mi := &file_orrery_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -639,7 +747,7 @@ func (x *Values) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Values.ProtoReflect.Descriptor instead.
 func (*Values) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{3}
+	return file_orrery_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Values) GetPlain() map[string]string {
@@ -678,7 +786,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_orrery_proto_msgTypes[4]
+	mi := &file_orrery_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -690,7 +798,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[4]
+	mi := &file_orrery_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -703,7 +811,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{4}
+	return file_orrery_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Value) GetName() string {
@@ -760,7 +868,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_orrery_proto_msgTypes[5]
+	mi := &file_orrery_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -772,7 +880,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[5]
+	mi := &file_orrery_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -785,7 +893,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{5}
+	return file_orrery_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Days) GetOnly() []string {
@@ -824,7 +932,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_orrery_proto_msgTypes[6]
+	mi := &file_orrery_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -836,7 +944,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[6]
+	mi := &file_orrery_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -849,7 +957,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{6}
+	return file_orrery_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Retry) GetMax() int64 {
@@ -911,7 +1019,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_orrery_proto_msgTypes[7]
+	mi := &file_orrery_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -923,7 +1031,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[7]
+	mi := &file_orrery_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -936,7 +1044,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{7}
+	return file_orrery_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Need) GetJob() string {
@@ -967,7 +1075,7 @@ type Notify struct {
 
 func (x *Notify) Reset() {
 	*x = Notify{}
-	mi := &file_orrery_proto_msgTypes[8]
+	mi := &file_orrery_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -979,7 +1087,7 @@ func (x *Notify) String() string {
 func (*Notify) ProtoMessage() {}
 
 func (x *Notify) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[8]
+	mi := &file_orrery_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -992,7 +1100,7 @@ func (x *Notify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notify.ProtoReflect.Descriptor instead.
 func (*Notify) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{8}
+	return file_orrery_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Notify) GetOn() uint32 {
@@ -1041,7 +1149,7 @@ type Webhook struct {
 
 func (x *Webhook) Reset() {
 	*x = Webhook{}
-	mi := &file_orrery_proto_msgTypes[9]
+	mi := &file_orrery_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1161,7 @@ func (x *Webhook) String() string {
 func (*Webhook) ProtoMessage() {}
 
 func (x *Webhook) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[9]
+	mi := &file_orrery_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1174,7 @@ func (x *Webhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Webhook.ProtoReflect.Descriptor instead.
 func (*Webhook) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{9}
+	return file_orrery_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Webhook) GetUrl() string {
@@ -1099,7 +1207,7 @@ type Processor struct {
 
 func (x *Processor) Reset() {
 	*x = Processor{}
-	mi := &file_orrery_proto_msgTypes[10]
+	mi := &file_orrery_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1219,7 @@ func (x *Processor) String() string {
 func (*Processor) ProtoMessage() {}
 
 func (x *Processor) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[10]
+	mi := &file_orrery_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1232,7 @@ func (x *Processor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Processor.ProtoReflect.Descriptor instead.
 func (*Processor) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{10}
+	return file_orrery_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Processor) GetConfig() map[string]string {
@@ -1152,7 +1260,7 @@ type Named struct {
 
 func (x *Named) Reset() {
 	*x = Named{}
-	mi := &file_orrery_proto_msgTypes[11]
+	mi := &file_orrery_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1164,7 +1272,7 @@ func (x *Named) String() string {
 func (*Named) ProtoMessage() {}
 
 func (x *Named) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[11]
+	mi := &file_orrery_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1177,7 +1285,7 @@ func (x *Named) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Named.ProtoReflect.Descriptor instead.
 func (*Named) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{11}
+	return file_orrery_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Named) GetKind() string {
@@ -1255,7 +1363,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1267,7 +1375,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1280,7 +1388,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{12}
+	return file_orrery_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Scope) GetMembers() map[string]string {
@@ -1365,7 +1473,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1377,7 +1485,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1390,7 +1498,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{13}
+	return file_orrery_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Grant) GetScope() string {
@@ -1435,7 +1543,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1555,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1568,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{14}
+	return file_orrery_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Pause) GetSchedule() string {
@@ -1570,7 +1678,7 @@ type ClusterConfig struct {
 
 func (x *ClusterConfig) Reset() {
 	*x = ClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1582,7 +1690,7 @@ func (x *ClusterConfig) String() string {
 func (*ClusterConfig) ProtoMessage() {}
 
 func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1595,7 +1703,7 @@ func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterConfig.ProtoReflect.Descriptor instead.
 func (*ClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{15}
+	return file_orrery_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ClusterConfig) GetZone() string {
@@ -1711,7 +1819,7 @@ type Decision struct {
 
 func (x *Decision) Reset() {
 	*x = Decision{}
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1831,7 @@ func (x *Decision) String() string {
 func (*Decision) ProtoMessage() {}
 
 func (x *Decision) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1844,7 @@ func (x *Decision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Decision.ProtoReflect.Descriptor instead.
 func (*Decision) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{16}
+	return file_orrery_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Decision) GetDueNs() int64 {
@@ -1799,7 +1907,7 @@ type FireTime struct {
 
 func (x *FireTime) Reset() {
 	*x = FireTime{}
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1811,7 +1919,7 @@ func (x *FireTime) String() string {
 func (*FireTime) ProtoMessage() {}
 
 func (x *FireTime) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1824,7 +1932,7 @@ func (x *FireTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireTime.ProtoReflect.Descriptor instead.
 func (*FireTime) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{17}
+	return file_orrery_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FireTime) GetDueNs() int64 {
@@ -1865,7 +1973,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +1985,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +1998,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{18}
+	return file_orrery_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Result) GetSucceeded() bool {
@@ -1960,13 +2068,14 @@ func (x *Result) GetHanded() *Handed {
 type HandOver struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Secret        []string               `protobuf:"bytes,1,rep,name=secret,proto3" json:"secret,omitempty"` // the paths of the results that they declare secret
+	List          bool                   `protobuf:"varint,220,opt,name=list,proto3" json:"list,omitempty"`  // one of them takes its items from the results, which may therefore be longer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HandOver) Reset() {
 	*x = HandOver{}
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1978,7 +2087,7 @@ func (x *HandOver) String() string {
 func (*HandOver) ProtoMessage() {}
 
 func (x *HandOver) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1991,7 +2100,7 @@ func (x *HandOver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOver.ProtoReflect.Descriptor instead.
 func (*HandOver) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{19}
+	return file_orrery_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *HandOver) GetSecret() []string {
@@ -1999,6 +2108,13 @@ func (x *HandOver) GetSecret() []string {
 		return x.Secret
 	}
 	return nil
+}
+
+func (x *HandOver) GetList() bool {
+	if x != nil {
+		return x.List
+	}
+	return false
 }
 
 // Handed is what only the jobs after an attempt get.
@@ -2014,7 +2130,7 @@ type Handed struct {
 
 func (x *Handed) Reset() {
 	*x = Handed{}
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2026,7 +2142,7 @@ func (x *Handed) String() string {
 func (*Handed) ProtoMessage() {}
 
 func (x *Handed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2039,7 +2155,7 @@ func (x *Handed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Handed.ProtoReflect.Descriptor instead.
 func (*Handed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{20}
+	return file_orrery_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Handed) GetOutput() []byte {
@@ -2082,7 +2198,7 @@ type AttemptRef struct {
 
 func (x *AttemptRef) Reset() {
 	*x = AttemptRef{}
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2094,7 +2210,7 @@ func (x *AttemptRef) String() string {
 func (*AttemptRef) ProtoMessage() {}
 
 func (x *AttemptRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2107,7 +2223,7 @@ func (x *AttemptRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRef.ProtoReflect.Descriptor instead.
 func (*AttemptRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{21}
+	return file_orrery_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AttemptRef) GetExecution() uint64 {
@@ -2152,7 +2268,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2164,7 +2280,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2177,7 +2293,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{22}
+	return file_orrery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Entry) GetNeedsVersion() uint32 {
@@ -2220,7 +2336,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2232,7 +2348,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2245,7 +2361,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{23}
+	return file_orrery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Ticket) GetMember() string {
@@ -2323,6 +2439,7 @@ type Command struct {
 	//	*Command_CopyHistory
 	//	*Command_Seal
 	//	*Command_Archived
+	//	*Command_WriteWorker
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2330,7 +2447,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2342,7 +2459,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2355,7 +2472,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{24}
+	return file_orrery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Command) GetRequestId() string {
@@ -2787,6 +2904,15 @@ func (x *Command) GetArchived() *Archived {
 	return nil
 }
 
+func (x *Command) GetWriteWorker() *WriteWorker {
+	if x != nil {
+		if x, ok := x.Body.(*Command_WriteWorker); ok {
+			return x.WriteWorker
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2963,6 +3089,10 @@ type Command_Archived struct {
 	Archived *Archived `protobuf:"bytes,174,opt,name=archived,proto3,oneof"`
 }
 
+type Command_WriteWorker struct {
+	WriteWorker *WriteWorker `protobuf:"bytes,260,opt,name=write_worker,json=writeWorker,proto3,oneof"`
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -3049,6 +3179,8 @@ func (*Command_Seal) isCommand_Body() {}
 
 func (*Command_Archived) isCommand_Body() {}
 
+func (*Command_WriteWorker) isCommand_Body() {}
+
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3057,7 +3189,7 @@ type Author struct {
 	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`         // that received the request
 	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`          // has the role admin in the whole cluster
 	Way           string                 `protobuf:"bytes,5,opt,name=way,proto3" json:"way,omitempty"`               // version 6, as are the following: one of the Way constants of package store; "": an older member has authorized it
-	Token         uint64                 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`          // the id of its token or login
+	Token         uint64                 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`          // the id of its token or login, or the admission of a remote worker
 	Pipelines     []string               `protobuf:"bytes,130,rep,name=pipelines,proto3" json:"pipelines,omitempty"` // version 7: the references of those whose ID token it has exchanged; not stored
 	Role          uint32                 `protobuf:"varint,7,opt,name=role,proto3" json:"role,omitempty"`            // in the whole cluster, of a token of the configuration
 	Groups        []string               `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`         // of a person behind a proxy; not stored
@@ -3069,7 +3201,7 @@ type Author struct {
 
 func (x *Author) Reset() {
 	*x = Author{}
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3081,7 +3213,7 @@ func (x *Author) String() string {
 func (*Author) ProtoMessage() {}
 
 func (x *Author) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3094,7 +3226,7 @@ func (x *Author) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Author.ProtoReflect.Descriptor instead.
 func (*Author) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{25}
+	return file_orrery_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Author) GetWho() string {
@@ -3188,7 +3320,7 @@ type JobBase struct {
 
 func (x *JobBase) Reset() {
 	*x = JobBase{}
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3200,7 +3332,7 @@ func (x *JobBase) String() string {
 func (*JobBase) ProtoMessage() {}
 
 func (x *JobBase) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3213,7 +3345,7 @@ func (x *JobBase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBase.ProtoReflect.Descriptor instead.
 func (*JobBase) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{26}
+	return file_orrery_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *JobBase) GetUid() uint64 {
@@ -3246,7 +3378,7 @@ type PutJob struct {
 
 func (x *PutJob) Reset() {
 	*x = PutJob{}
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3258,7 +3390,7 @@ func (x *PutJob) String() string {
 func (*PutJob) ProtoMessage() {}
 
 func (x *PutJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3271,7 +3403,7 @@ func (x *PutJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJob.ProtoReflect.Descriptor instead.
 func (*PutJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{27}
+	return file_orrery_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PutJob) GetJob() *Job {
@@ -3343,7 +3475,7 @@ type WriteNamed struct {
 
 func (x *WriteNamed) Reset() {
 	*x = WriteNamed{}
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3355,7 +3487,7 @@ func (x *WriteNamed) String() string {
 func (*WriteNamed) ProtoMessage() {}
 
 func (x *WriteNamed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3368,7 +3500,7 @@ func (x *WriteNamed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteNamed.ProtoReflect.Descriptor instead.
 func (*WriteNamed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{28}
+	return file_orrery_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WriteNamed) GetNamed() *Named {
@@ -3411,7 +3543,7 @@ type WriteJobs struct {
 
 func (x *WriteJobs) Reset() {
 	*x = WriteJobs{}
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +3555,7 @@ func (x *WriteJobs) String() string {
 func (*WriteJobs) ProtoMessage() {}
 
 func (x *WriteJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +3568,7 @@ func (x *WriteJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobs.ProtoReflect.Descriptor instead.
 func (*WriteJobs) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{29}
+	return file_orrery_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WriteJobs) GetPuts() []*PutJob {
@@ -3473,7 +3605,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3485,7 +3617,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3498,7 +3630,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{30}
+	return file_orrery_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Tally) GetSuccesses() uint64 {
@@ -3541,7 +3673,7 @@ type DeleteJob struct {
 
 func (x *DeleteJob) Reset() {
 	*x = DeleteJob{}
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3553,7 +3685,7 @@ func (x *DeleteJob) String() string {
 func (*DeleteJob) ProtoMessage() {}
 
 func (x *DeleteJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3566,7 +3698,7 @@ func (x *DeleteJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJob.ProtoReflect.Descriptor instead.
 func (*DeleteJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{31}
+	return file_orrery_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DeleteJob) GetName() string {
@@ -3611,7 +3743,7 @@ type SetEnabled struct {
 
 func (x *SetEnabled) Reset() {
 	*x = SetEnabled{}
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3623,7 +3755,7 @@ func (x *SetEnabled) String() string {
 func (*SetEnabled) ProtoMessage() {}
 
 func (x *SetEnabled) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3636,7 +3768,7 @@ func (x *SetEnabled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabled.ProtoReflect.Descriptor instead.
 func (*SetEnabled) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{32}
+	return file_orrery_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SetEnabled) GetName() string {
@@ -3690,7 +3822,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3702,7 +3834,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3715,7 +3847,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{33}
+	return file_orrery_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Fire) GetItems() []*FireItem {
@@ -3740,7 +3872,7 @@ type FireItem struct {
 
 func (x *FireItem) Reset() {
 	*x = FireItem{}
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3752,7 +3884,7 @@ func (x *FireItem) String() string {
 func (*FireItem) ProtoMessage() {}
 
 func (x *FireItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3765,7 +3897,7 @@ func (x *FireItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireItem.ProtoReflect.Descriptor instead.
 func (*FireItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{34}
+	return file_orrery_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FireItem) GetUid() uint64 {
@@ -3808,13 +3940,14 @@ type Place struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
 	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // version 7: of a remote worker
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3826,7 +3959,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3839,7 +3972,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{35}
+	return file_orrery_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Place) GetMember() string {
@@ -3852,6 +3985,13 @@ func (x *Place) GetMember() string {
 func (x *Place) GetIncarnation() uint64 {
 	if x != nil {
 		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *Place) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
 	}
 	return 0
 }
@@ -3872,7 +4012,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3884,7 +4024,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3897,7 +4037,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{36}
+	return file_orrery_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Trigger) GetCause() isTrigger_Cause {
@@ -3984,7 +4124,7 @@ type Boot struct {
 
 func (x *Boot) Reset() {
 	*x = Boot{}
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3996,7 +4136,7 @@ func (x *Boot) String() string {
 func (*Boot) ProtoMessage() {}
 
 func (x *Boot) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4009,7 +4149,7 @@ func (x *Boot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boot.ProtoReflect.Descriptor instead.
 func (*Boot) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{37}
+	return file_orrery_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Boot) GetPlace() *Place {
@@ -4052,7 +4192,7 @@ type Manual struct {
 
 func (x *Manual) Reset() {
 	*x = Manual{}
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4064,7 +4204,7 @@ func (x *Manual) String() string {
 func (*Manual) ProtoMessage() {}
 
 func (x *Manual) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4077,7 +4217,7 @@ func (x *Manual) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manual.ProtoReflect.Descriptor instead.
 func (*Manual) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{38}
+	return file_orrery_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Manual) GetJob() string {
@@ -4121,7 +4261,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4133,7 +4273,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4146,7 +4286,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{39}
+	return file_orrery_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Backfill) GetJob() string {
@@ -4188,7 +4328,7 @@ type StartBackfill struct {
 
 func (x *StartBackfill) Reset() {
 	*x = StartBackfill{}
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4200,7 +4340,7 @@ func (x *StartBackfill) String() string {
 func (*StartBackfill) ProtoMessage() {}
 
 func (x *StartBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4213,7 +4353,7 @@ func (x *StartBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfill.ProtoReflect.Descriptor instead.
 func (*StartBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{40}
+	return file_orrery_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *StartBackfill) GetJobs() []*Backfill {
@@ -4242,7 +4382,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4254,7 +4394,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4267,7 +4407,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{41}
+	return file_orrery_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CancelBackfill) GetId() uint64 {
@@ -4307,7 +4447,7 @@ type Repair struct {
 
 func (x *Repair) Reset() {
 	*x = Repair{}
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4319,7 +4459,7 @@ func (x *Repair) String() string {
 func (*Repair) ProtoMessage() {}
 
 func (x *Repair) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4332,7 +4472,7 @@ func (x *Repair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repair.ProtoReflect.Descriptor instead.
 func (*Repair) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{42}
+	return file_orrery_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Repair) GetExecution() uint64 {
@@ -4398,7 +4538,7 @@ type CheckFinish struct {
 
 func (x *CheckFinish) Reset() {
 	*x = CheckFinish{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4410,7 +4550,7 @@ func (x *CheckFinish) String() string {
 func (*CheckFinish) ProtoMessage() {}
 
 func (x *CheckFinish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4423,7 +4563,7 @@ func (x *CheckFinish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFinish.ProtoReflect.Descriptor instead.
 func (*CheckFinish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CheckFinish) GetUid() uint64 {
@@ -4467,7 +4607,7 @@ type Book struct {
 
 func (x *Book) Reset() {
 	*x = Book{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4479,7 +4619,7 @@ func (x *Book) String() string {
 func (*Book) ProtoMessage() {}
 
 func (x *Book) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4492,7 +4632,7 @@ func (x *Book) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Book.ProtoReflect.Descriptor instead.
 func (*Book) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Book) GetRequest() *BookRequest {
@@ -4536,7 +4676,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4548,7 +4688,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4561,7 +4701,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Ping) GetRequest() *PingRequest {
@@ -4603,7 +4743,7 @@ type CancelBooking struct {
 
 func (x *CancelBooking) Reset() {
 	*x = CancelBooking{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4615,7 +4755,7 @@ func (x *CancelBooking) String() string {
 func (*CancelBooking) ProtoMessage() {}
 
 func (x *CancelBooking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4628,7 +4768,7 @@ func (x *CancelBooking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBooking.ProtoReflect.Descriptor instead.
 func (*CancelBooking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CancelBooking) GetJob() string {
@@ -4657,7 +4797,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4669,7 +4809,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4682,7 +4822,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -4710,7 +4850,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4722,7 +4862,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4735,7 +4875,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -4757,7 +4897,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4769,7 +4909,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4782,7 +4922,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -4824,7 +4964,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4836,7 +4976,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4849,7 +4989,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -4882,7 +5022,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4894,7 +5034,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4907,7 +5047,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -4921,13 +5061,15 @@ type FinishItem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Attempt       *AttemptRef            `protobuf:"bytes,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Result        *Result                `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"` // version 7, as is the following: that sent it; "": an older leader has not checked
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4939,7 +5081,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4952,7 +5094,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -4969,6 +5111,20 @@ func (x *FinishItem) GetResult() *Result {
 	return nil
 }
 
+func (x *FinishItem) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *FinishItem) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
 type Lost struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         []*LostItem            `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
@@ -4978,7 +5134,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4990,7 +5146,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5003,7 +5159,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -5024,7 +5180,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5036,7 +5192,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5049,7 +5205,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -5085,7 +5241,7 @@ type MarkOrphan struct {
 
 func (x *MarkOrphan) Reset() {
 	*x = MarkOrphan{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5097,7 +5253,7 @@ func (x *MarkOrphan) String() string {
 func (*MarkOrphan) ProtoMessage() {}
 
 func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5110,7 +5266,7 @@ func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkOrphan.ProtoReflect.Descriptor instead.
 func (*MarkOrphan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *MarkOrphan) GetAttempt() *AttemptRef {
@@ -5140,7 +5296,7 @@ type RerunEarly struct {
 
 func (x *RerunEarly) Reset() {
 	*x = RerunEarly{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5152,7 +5308,7 @@ func (x *RerunEarly) String() string {
 func (*RerunEarly) ProtoMessage() {}
 
 func (x *RerunEarly) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5165,7 +5321,7 @@ func (x *RerunEarly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunEarly.ProtoReflect.Descriptor instead.
 func (*RerunEarly) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RerunEarly) GetJob() string {
@@ -5209,7 +5365,7 @@ type Acknowledge struct {
 
 func (x *Acknowledge) Reset() {
 	*x = Acknowledge{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5221,7 +5377,7 @@ func (x *Acknowledge) String() string {
 func (*Acknowledge) ProtoMessage() {}
 
 func (x *Acknowledge) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5234,7 +5390,7 @@ func (x *Acknowledge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledge.ProtoReflect.Descriptor instead.
 func (*Acknowledge) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Acknowledge) GetJob() string {
@@ -5280,7 +5436,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5292,7 +5448,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5305,7 +5461,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Acknowledgement) GetKinds() []string {
@@ -5362,7 +5518,7 @@ type AttentionRequest struct {
 
 func (x *AttentionRequest) Reset() {
 	*x = AttentionRequest{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5374,7 +5530,7 @@ func (x *AttentionRequest) String() string {
 func (*AttentionRequest) ProtoMessage() {}
 
 func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5387,7 +5543,7 @@ func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
 func (*AttentionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AttentionRequest) GetConsistent() bool {
@@ -5437,7 +5593,7 @@ type Concern struct {
 
 func (x *Concern) Reset() {
 	*x = Concern{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5449,7 +5605,7 @@ func (x *Concern) String() string {
 func (*Concern) ProtoMessage() {}
 
 func (x *Concern) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5462,7 +5618,7 @@ func (x *Concern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Concern.ProtoReflect.Descriptor instead.
 func (*Concern) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Concern) GetJob() string {
@@ -5595,7 +5751,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5607,7 +5763,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5620,7 +5776,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -5644,7 +5800,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5656,7 +5812,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5669,7 +5825,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Hold) GetPause() string {
@@ -5717,7 +5873,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5729,7 +5885,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5742,7 +5898,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -5764,7 +5920,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5776,7 +5932,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5789,7 +5945,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -5832,7 +5988,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5844,7 +6000,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5857,7 +6013,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -5940,7 +6096,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5952,7 +6108,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5965,7 +6121,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -5992,7 +6148,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6004,7 +6160,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6017,7 +6173,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -6036,7 +6192,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6048,7 +6204,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6061,7 +6217,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -6082,7 +6238,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6094,7 +6250,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6107,7 +6263,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -6142,7 +6298,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6154,7 +6310,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6167,7 +6323,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -6206,7 +6362,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6218,7 +6374,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6231,7 +6387,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -6280,7 +6436,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6292,7 +6448,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6305,7 +6461,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -6328,7 +6484,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6340,7 +6496,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6353,7 +6509,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PutSecret) GetName() string {
@@ -6394,7 +6550,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6406,7 +6562,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6419,7 +6575,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -6453,7 +6609,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6465,7 +6621,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6478,7 +6634,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -6579,7 +6735,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6591,7 +6747,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6604,7 +6760,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Note) GetAction() string {
@@ -6643,7 +6799,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6655,7 +6811,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6668,7 +6824,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -6721,7 +6877,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6733,7 +6889,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6746,7 +6902,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -6804,7 +6960,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6816,7 +6972,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6829,7 +6985,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -6856,7 +7012,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6868,7 +7024,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6881,7 +7037,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -6896,7 +7052,7 @@ type Answer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"` // of orrery.Error; "" is success
 	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
-	Uid           uint64                 `protobuf:"varint,3,opt,name=uid,proto3" json:"uid,omitempty"` // of the job touched
+	Uid           uint64                 `protobuf:"varint,3,opt,name=uid,proto3" json:"uid,omitempty"` // of the job touched. WriteWorker: the admission
 	Version       uint64                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
 	Execution     uint64                 `protobuf:"varint,5,opt,name=execution,proto3" json:"execution,omitempty"`                           // created or touched
 	Changed       bool                   `protobuf:"varint,6,opt,name=changed,proto3" json:"changed,omitempty"`                               // false: it was late or a duplicate
@@ -6917,7 +7073,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6929,7 +7085,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6942,7 +7098,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Answer) GetCode() string {
@@ -7105,7 +7261,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7117,7 +7273,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7130,7 +7286,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -7386,7 +7542,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7398,7 +7554,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7411,7 +7567,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -7576,13 +7732,14 @@ type JobState struct {
 	RunsAside        uint64                 `protobuf:"varint,151,opt,name=runs_aside,json=runsAside,proto3" json:"runs_aside,omitempty"`                       // of kept, the runs that are set aside
 	SkipsAside       uint64                 `protobuf:"varint,152,opt,name=skips_aside,json=skipsAside,proto3" json:"skips_aside,omitempty"`                    // likewise, of skips_kept
 	FormerNames      []*FormerName          `protobuf:"bytes,160,rep,name=former_names,json=formerNames,proto3" json:"former_names,omitempty"`                  // version 7: oldest first; the first one and the latest are kept
+	UsualItems       *UsualItems            `protobuf:"bytes,240,opt,name=usual_items,json=usualItems,proto3" json:"usual_items,omitempty"`                     // version 7; absent: none of its runs has had items
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7594,7 +7751,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7607,7 +7764,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -8086,6 +8243,66 @@ func (x *JobState) GetFormerNames() []*FormerName {
 	return nil
 }
 
+func (x *JobState) GetUsualItems() *UsualItems {
+	if x != nil {
+		return x.UsualItems
+	}
+	return nil
+}
+
+// UsualItems describes the items or members of a job's latest run in which they took turns, for rehearsals.
+type UsualItems struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	MeanNs        int64                  `protobuf:"varint,2,opt,name=mean_ns,json=meanNs,proto3" json:"mean_ns,omitempty"` // how long their last attempts ran; 0: none did
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UsualItems) Reset() {
+	*x = UsualItems{}
+	mi := &file_orrery_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UsualItems) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UsualItems) ProtoMessage() {}
+
+func (x *UsualItems) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
+func (*UsualItems) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *UsualItems) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *UsualItems) GetMeanNs() int64 {
+	if x != nil {
+		return x.MeanNs
+	}
+	return 0
+}
+
 // FormerName is a name that a job had until it was renamed.
 type FormerName struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8098,7 +8315,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8110,7 +8327,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8123,7 +8340,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FormerName) GetName() string {
@@ -8159,7 +8376,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8171,7 +8388,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8184,7 +8401,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -8223,7 +8440,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8235,7 +8452,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8248,7 +8465,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -8311,7 +8528,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8323,7 +8540,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8336,7 +8553,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Forecast) GetJob() string {
@@ -8415,7 +8632,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8427,7 +8644,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8440,7 +8657,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -8497,7 +8714,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8509,7 +8726,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8522,7 +8739,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -8614,7 +8831,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8626,7 +8843,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8639,7 +8856,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -8723,7 +8940,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8735,7 +8952,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8748,7 +8965,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -8801,6 +9018,7 @@ type ExecutionRecord struct {
 	WaitsFor       []string               `protobuf:"bytes,36,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`              // the jobs that have not ended as its wait_for requires
 	ReleasedNs     int64                  `protobuf:"varint,37,opt,name=released_ns,json=releasedNs,proto3" json:"released_ns,omitempty"`       // when its wait for other jobs, or for its turn in a backfill, ended; 0: there was none
 	ReleasedTerm   uint64                 `protobuf:"varint,38,opt,name=released_term,json=releasedTerm,proto3" json:"released_term,omitempty"` // of the leader that stamped released_ns
+	ReadyNs        int64                  `protobuf:"varint,250,opt,name=ready_ns,json=readyNs,proto3" json:"ready_ns,omitempty"`               // version 7, while it is ready: since when it has waited for members
 	Backfill       uint64                 `protobuf:"varint,39,opt,name=backfill,proto3" json:"backfill,omitempty"`                             // that it belongs to; 0: none
 	Parallel       uint32                 `protobuf:"varint,40,opt,name=parallel,proto3" json:"parallel,omitempty"`                             // of that backfill
 	Booking        string                 `protobuf:"bytes,41,opt,name=booking,proto3" json:"booking,omitempty"`                                // the key of the booking that it was created for
@@ -8833,13 +9051,20 @@ type ExecutionRecord struct {
 	UnderQuota     bool                   `protobuf:"varint,110,opt,name=under_quota,json=underQuota,proto3" json:"under_quota,omitempty"`                                                                                  // version 7: its scope has a quota of runs, which it uses like a resource
 	ArchiveRow     uint64                 `protobuf:"varint,170,opt,name=archive_row,json=archiveRow,proto3" json:"archive_row,omitempty"`                                                                                  // version 7: the number of its latest ArchiveRow; 0: none
 	Aside          bool                   `protobuf:"varint,150,opt,name=aside,proto3" json:"aside,omitempty"`                                                                                                              // version 7: it is not among the latest of its job, and is kept by age
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Version 7, as are the following. It is set once the slots of a job with each, parallel or stop_after exist, and for an
+	// empty list. The slots of such an execution are only in the answer to GetExecution and in the archive, not in lists.
+	Progress      *Progress `protobuf:"bytes,220,opt,name=progress,proto3" json:"progress,omitempty"`
+	Problem       string    `protobuf:"bytes,221,opt,name=problem,proto3" json:"problem,omitempty"`                 // why it failed with the reason parameters before it had slots: what is wrong with its list or values
+	Rerun         []*Item   `protobuf:"bytes,222,rep,name=rerun,proto3" json:"rerun,omitempty"`                     // of a repair, until it has slots: the items that it runs, or the indices of its members
+	Total         uint32    `protobuf:"varint,223,opt,name=total,proto3" json:"total,omitempty"`                    // how many items or members its first run had, if it is a repair or has progress; 0: as many as it has slots
+	ByIndex       bool      `protobuf:"varint,224,opt,name=by_index,json=byIndex,proto3" json:"by_index,omitempty"` // its results are objects by the indices of its items, as their texts do not make names
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8851,7 +9076,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8864,7 +9089,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -9105,6 +9330,13 @@ func (x *ExecutionRecord) GetReleasedTerm() uint64 {
 	return 0
 }
 
+func (x *ExecutionRecord) GetReadyNs() int64 {
+	if x != nil {
+		return x.ReadyNs
+	}
+	return 0
+}
+
 func (x *ExecutionRecord) GetBackfill() uint64 {
 	if x != nil {
 		return x.Backfill
@@ -9329,6 +9561,275 @@ func (x *ExecutionRecord) GetAside() bool {
 	return false
 }
 
+func (x *ExecutionRecord) GetProgress() *Progress {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *ExecutionRecord) GetRerun() []*Item {
+	if x != nil {
+		return x.Rerun
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetTotal() uint32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *ExecutionRecord) GetByIndex() bool {
+	if x != nil {
+		return x.ByIndex
+	}
+	return false
+}
+
+// Item is an element of the list of a run, or the position of one of its members.
+type Item struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"` // from 0; in a repair it stays that of the first run, and so differs from the number of its slot
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`    // a string without quotes, or compact JSON; "" for a member
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Item) Reset() {
+	*x = Item{}
+	mi := &file_orrery_proto_msgTypes[96]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Item) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Item) ProtoMessage() {}
+
+func (x *Item) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[96]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Item.ProtoReflect.Descriptor instead.
+func (*Item) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{96}
+}
+
+func (x *Item) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Item) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+// Progress counts the slots of an execution. Each is in one of the counts from waiting to unstarted.
+type Progress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Slots         uint32                 `protobuf:"varint,1,opt,name=slots,proto3" json:"slots,omitempty"`
+	Waiting       uint32                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"` // for their turn
+	Due           uint32                 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`         // their turn has come, and they wait for a member or for resources
+	Running       uint32                 `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
+	Backoff       uint32                 `protobuf:"varint,5,opt,name=backoff,proto3" json:"backoff,omitempty"` // they wait for a retry, and keep their turn
+	Succeeded     uint32                 `protobuf:"varint,6,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	Failed        uint32                 `protobuf:"varint,7,opt,name=failed,proto3" json:"failed,omitempty"`                               // or lost, also because their member was absent at their turn; stop_after counts these
+	Cancelled     uint32                 `protobuf:"varint,8,opt,name=cancelled,proto3" json:"cancelled,omitempty"`                         // after they had started
+	Unstarted     uint32                 `protobuf:"varint,9,opt,name=unstarted,proto3" json:"unstarted,omitempty"`                         // ended without an attempt, by stop_after, a cancel, the deadline or the deletion of the job
+	Started       uint32                 `protobuf:"varint,10,opt,name=started,proto3" json:"started,omitempty"`                            // slots with an attempt
+	Orphaned      uint32                 `protobuf:"varint,11,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                          // running slots that are orphaned
+	Next          uint32                 `protobuf:"varint,12,opt,name=next,proto3" json:"next,omitempty"`                                  // no slot before this one waits for its turn
+	Parallel      uint32                 `protobuf:"varint,13,opt,name=parallel,proto3" json:"parallel,omitempty"`                          // how many may be due, running or in back-off
+	Items         bool                   `protobuf:"varint,14,opt,name=items,proto3" json:"items,omitempty"`                                // the slots are items; otherwise members
+	Stopped       bool                   `protobuf:"varint,15,opt,name=stopped,proto3" json:"stopped,omitempty"`                            // stop_after has ended slots
+	Held          string                 `protobuf:"bytes,16,opt,name=held,proto3" json:"held,omitempty"`                                   // the gate.Wait that keeps further slots from starting; "": none
+	HeldBy        string                 `protobuf:"bytes,17,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                 // the name of that pause
+	ResultBytes   uint64                 `protobuf:"varint,18,opt,name=result_bytes,json=resultBytes,proto3" json:"result_bytes,omitempty"` // of the results that its slots keep
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Progress) Reset() {
+	*x = Progress{}
+	mi := &file_orrery_proto_msgTypes[97]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Progress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Progress) ProtoMessage() {}
+
+func (x *Progress) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[97]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Progress.ProtoReflect.Descriptor instead.
+func (*Progress) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{97}
+}
+
+func (x *Progress) GetSlots() uint32 {
+	if x != nil {
+		return x.Slots
+	}
+	return 0
+}
+
+func (x *Progress) GetWaiting() uint32 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *Progress) GetDue() uint32 {
+	if x != nil {
+		return x.Due
+	}
+	return 0
+}
+
+func (x *Progress) GetRunning() uint32 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *Progress) GetBackoff() uint32 {
+	if x != nil {
+		return x.Backoff
+	}
+	return 0
+}
+
+func (x *Progress) GetSucceeded() uint32 {
+	if x != nil {
+		return x.Succeeded
+	}
+	return 0
+}
+
+func (x *Progress) GetFailed() uint32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *Progress) GetCancelled() uint32 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
+func (x *Progress) GetUnstarted() uint32 {
+	if x != nil {
+		return x.Unstarted
+	}
+	return 0
+}
+
+func (x *Progress) GetStarted() uint32 {
+	if x != nil {
+		return x.Started
+	}
+	return 0
+}
+
+func (x *Progress) GetOrphaned() uint32 {
+	if x != nil {
+		return x.Orphaned
+	}
+	return 0
+}
+
+func (x *Progress) GetNext() uint32 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
+func (x *Progress) GetParallel() uint32 {
+	if x != nil {
+		return x.Parallel
+	}
+	return 0
+}
+
+func (x *Progress) GetItems() bool {
+	if x != nil {
+		return x.Items
+	}
+	return false
+}
+
+func (x *Progress) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
+func (x *Progress) GetHeld() string {
+	if x != nil {
+		return x.Held
+	}
+	return ""
+}
+
+func (x *Progress) GetHeldBy() string {
+	if x != nil {
+		return x.HeldBy
+	}
+	return ""
+}
+
+func (x *Progress) GetResultBytes() uint64 {
+	if x != nil {
+		return x.ResultBytes
+	}
+	return 0
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9343,7 +9844,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9355,7 +9856,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9368,7 +9869,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -9418,14 +9919,15 @@ type Parent struct {
 	LeftOut       []string               `protobuf:"bytes,7,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // members whose results did not fit
 	Stdout        []byte                 `protobuf:"bytes,90,opt,name=stdout,proto3" json:"stdout,omitempty"`                 // version 7, as are the following; see Handed
 	Cut           bool                   `protobuf:"varint,91,opt,name=cut,proto3" json:"cut,omitempty"`
-	Sealed        *Values                `protobuf:"bytes,92,opt,name=sealed,proto3" json:"sealed,omitempty"` // with the scope of the execution
+	Sealed        *Values                `protobuf:"bytes,92,opt,name=sealed,proto3" json:"sealed,omitempty"`                                     // with the scope of the execution
+	ItemsLeftOut  uint32                 `protobuf:"varint,220,opt,name=items_left_out,json=itemsLeftOut,proto3" json:"items_left_out,omitempty"` // version 7: how many of left_out are items; no parameter takes a result that lacks them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9437,7 +9939,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9450,7 +9952,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Parent) GetJob() string {
@@ -9523,27 +10025,39 @@ func (x *Parent) GetSealed() *Values {
 	return nil
 }
 
+func (x *Parent) GetItemsLeftOut() uint32 {
+	if x != nil {
+		return x.ItemsLeftOut
+	}
+	return 0
+}
+
 type SlotRecord struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	State         uint32                 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"` // StateRunning, StateBackoff, StateClosed
-	Outcome       uint32                 `protobuf:"varint,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	N             uint32                 `protobuf:"varint,3,opt,name=n,proto3" json:"n,omitempty"` // current attempt
-	Member        string                 `protobuf:"bytes,4,opt,name=member,proto3" json:"member,omitempty"`
-	Incarnation   uint64                 `protobuf:"varint,5,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Fence         uint64                 `protobuf:"varint,6,opt,name=fence,proto3" json:"fence,omitempty"`
-	BackoffSetNs  int64                  `protobuf:"varint,7,opt,name=backoff_set_ns,json=backoffSetNs,proto3" json:"backoff_set_ns,omitempty"` // leader's stamp when the back-off began
-	BackoffForNs  int64                  `protobuf:"varint,8,opt,name=backoff_for_ns,json=backoffForNs,proto3" json:"backoff_for_ns,omitempty"`
-	Attempts      []*AttemptRecord       `protobuf:"bytes,9,rep,name=attempts,proto3" json:"attempts,omitempty"`
-	BackoffTerm   uint64                 `protobuf:"varint,10,opt,name=backoff_term,json=backoffTerm,proto3" json:"backoff_term,omitempty"` // of the leader that stamped backoff_set_ns
-	Orphaned      bool                   `protobuf:"varint,80,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                          // version 7: see MarkOrphan; only while it runs
-	Handed        *Handed                `protobuf:"bytes,90,opt,name=handed,proto3" json:"handed,omitempty"`                               // version 7: by its last attempt. A closed execution keeps only what is sealed
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	State        uint32                 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"` // StateRunning, StateBackoff, StateClosed; with Progress also StateQueued: it waits for its turn
+	Outcome      uint32                 `protobuf:"varint,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	N            uint32                 `protobuf:"varint,3,opt,name=n,proto3" json:"n,omitempty"` // current attempt
+	Member       string                 `protobuf:"bytes,4,opt,name=member,proto3" json:"member,omitempty"`
+	Incarnation  uint64                 `protobuf:"varint,5,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Fence        uint64                 `protobuf:"varint,6,opt,name=fence,proto3" json:"fence,omitempty"`
+	BackoffSetNs int64                  `protobuf:"varint,7,opt,name=backoff_set_ns,json=backoffSetNs,proto3" json:"backoff_set_ns,omitempty"` // leader's stamp when the back-off began
+	BackoffForNs int64                  `protobuf:"varint,8,opt,name=backoff_for_ns,json=backoffForNs,proto3" json:"backoff_for_ns,omitempty"`
+	Attempts     []*AttemptRecord       `protobuf:"bytes,9,rep,name=attempts,proto3" json:"attempts,omitempty"`
+	BackoffTerm  uint64                 `protobuf:"varint,10,opt,name=backoff_term,json=backoffTerm,proto3" json:"backoff_term,omitempty"` // of the leader that stamped backoff_set_ns
+	Orphaned     bool                   `protobuf:"varint,80,opt,name=orphaned,proto3" json:"orphaned,omitempty"`                          // version 7: see MarkOrphan; only while it runs
+	Handed       *Handed                `protobuf:"bytes,90,opt,name=handed,proto3" json:"handed,omitempty"`                               // version 7: by its last attempt. A closed execution keeps only what is sealed
+	// Version 7: set in an execution with Progress, and in a repair on several members. With n = 0 the slot has not started:
+	// in StateBackoff its turn has come, and in StateClosed the outcome is skipped (stop_after), lost (its member was absent),
+	// cancelled or failed (the deadline).
+	Item          *Item `protobuf:"bytes,220,opt,name=item,proto3" json:"item,omitempty"`
+	ResultsCut    bool  `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // version 7: its results were dropped, as those of all slots together are too long
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9555,7 +10069,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9568,7 +10082,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -9655,6 +10169,20 @@ func (x *SlotRecord) GetHanded() *Handed {
 	return nil
 }
 
+func (x *SlotRecord) GetItem() *Item {
+	if x != nil {
+		return x.Item
+	}
+	return nil
+}
+
+func (x *SlotRecord) GetResultsCut() bool {
+	if x != nil {
+		return x.ResultsCut
+	}
+	return false
+}
+
 type AttemptRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	N             uint32                 `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
@@ -9665,14 +10193,15 @@ type AttemptRecord struct {
 	Outcome       uint32                 `protobuf:"varint,6,opt,name=outcome,proto3" json:"outcome,omitempty"`                // OutcomeNone while it runs
 	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
 	Result        *Result                `protobuf:"bytes,8,opt,name=result,proto3" json:"result,omitempty"`
-	Late          bool                   `protobuf:"varint,9,opt,name=late,proto3" json:"late,omitempty"` // the result came after it was declared lost; it changed nothing
+	Late          bool                   `protobuf:"varint,9,opt,name=late,proto3" json:"late,omitempty"`             // the result came after it was declared lost; it changed nothing
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // version 7: of its member, if that is a remote worker
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9684,7 +10213,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9697,7 +10226,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -9763,6 +10292,13 @@ func (x *AttemptRecord) GetLate() bool {
 	return false
 }
 
+func (x *AttemptRecord) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
 // OutboxRow is a chain decision that is due.
 type OutboxRow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9779,7 +10315,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9791,7 +10327,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9804,7 +10340,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -9873,7 +10409,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9885,7 +10421,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9898,7 +10434,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -9964,7 +10500,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9976,7 +10512,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9989,7 +10525,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -10061,7 +10597,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10073,7 +10609,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10086,7 +10622,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -10213,7 +10749,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10225,7 +10761,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10238,7 +10774,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -10277,7 +10813,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10289,7 +10825,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10302,7 +10838,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -10361,14 +10897,16 @@ type TokenRecord struct {
 	CreatedNs     int64                  `protobuf:"varint,9,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
 	UsedNs        int64                  `protobuf:"varint,10,opt,name=used_ns,json=usedNs,proto3" json:"used_ns,omitempty"` // the start of the day, UTC, of its last use
 	Author        *Author                `protobuf:"bytes,11,opt,name=author,proto3" json:"author,omitempty"`
-	Aliases       []string               `protobuf:"bytes,120,rep,name=aliases,proto3" json:"aliases,omitempty"` // version 7: the names under which its author has logged in since
+	Aliases       []string               `protobuf:"bytes,120,rep,name=aliases,proto3" json:"aliases,omitempty"`                                                                     // version 7: the names under which its author has logged in since
+	Worker        bool                   `protobuf:"varint,260,opt,name=worker,proto3" json:"worker,omitempty"`                                                                      // version 7, as is the following: it admits remote workers, and has no role
+	Tags          map[string]string      `protobuf:"bytes,261,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of those workers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10380,7 +10918,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10393,7 +10931,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -10480,6 +11018,20 @@ func (x *TokenRecord) GetAliases() []string {
 	return nil
 }
 
+func (x *TokenRecord) GetWorker() bool {
+	if x != nil {
+		return x.Worker
+	}
+	return false
+}
+
+func (x *TokenRecord) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
 // Booking asks for one run of a job. Version 6.
 type Booking struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10505,7 +11057,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10517,7 +11069,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10530,7 +11082,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Booking) GetKey() string {
@@ -10657,7 +11209,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10669,7 +11221,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10682,7 +11234,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Body) GetContent() []byte {
@@ -10722,7 +11274,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10734,7 +11286,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10747,7 +11299,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -10812,7 +11364,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10824,7 +11376,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10837,7 +11389,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -10889,7 +11441,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10901,7 +11453,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10914,7 +11466,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -11008,7 +11560,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11020,7 +11572,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11033,7 +11585,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -11069,7 +11621,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11081,7 +11633,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11094,7 +11646,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -11121,7 +11673,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11133,7 +11685,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11146,7 +11698,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -11189,21 +11741,23 @@ type Event struct {
 	ForNs         int64                  `protobuf:"varint,20,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"` // backoff_set: how long
 	Count         uint64                 `protobuf:"varint,21,opt,name=count,proto3" json:"count,omitempty"`              // number of records, if one event covers several
 	Notification  uint64                 `protobuf:"varint,22,opt,name=notification,proto3" json:"notification,omitempty"`
-	Rank          uint32                 `protobuf:"varint,23,opt,name=rank,proto3" json:"rank,omitempty"`         // execution_ready
-	Nth           uint32                 `protobuf:"varint,24,opt,name=nth,proto3" json:"nth,omitempty"`           // among the events of its entry, from 0
-	Name          string                 `protobuf:"bytes,25,opt,name=name,proto3" json:"name,omitempty"`          // version 6: of the named definition, or the key of the booking
-	Lined         bool                   `protobuf:"varint,26,opt,name=lined,proto3" json:"lined,omitempty"`       // execution_ready, skipped: it uses resources
-	Date          int32                  `protobuf:"varint,30,opt,name=date,proto3" json:"date,omitempty"`         // version 6: of the execution or promise
-	Backfill      uint64                 `protobuf:"varint,31,opt,name=backfill,proto3" json:"backfill,omitempty"` // version 6
-	Repairs       uint64                 `protobuf:"varint,37,opt,name=repairs,proto3" json:"repairs,omitempty"`   // execution_created
-	Scope         string                 `protobuf:"bytes,40,opt,name=scope,proto3" json:"scope,omitempty"`        // version 6: of its job, execution, definition or secret
+	Rank          uint32                 `protobuf:"varint,23,opt,name=rank,proto3" json:"rank,omitempty"`            // execution_ready
+	Nth           uint32                 `protobuf:"varint,24,opt,name=nth,proto3" json:"nth,omitempty"`              // among the events of its entry, from 0
+	Name          string                 `protobuf:"bytes,25,opt,name=name,proto3" json:"name,omitempty"`             // version 6: of the named definition, or the key of the booking
+	Lined         bool                   `protobuf:"varint,26,opt,name=lined,proto3" json:"lined,omitempty"`          // execution_ready, skipped: it uses resources
+	Date          int32                  `protobuf:"varint,30,opt,name=date,proto3" json:"date,omitempty"`            // version 6: of the execution or promise
+	Backfill      uint64                 `protobuf:"varint,31,opt,name=backfill,proto3" json:"backfill,omitempty"`    // version 6
+	Repairs       uint64                 `protobuf:"varint,37,opt,name=repairs,proto3" json:"repairs,omitempty"`      // execution_created
+	Scope         string                 `protobuf:"bytes,40,opt,name=scope,proto3" json:"scope,omitempty"`           // version 6: of its job, execution, definition or secret
+	Call          bool                   `protobuf:"varint,250,opt,name=call,proto3" json:"call,omitempty"`           // attempt_assigned, execution_ready: its executor calls a server, and starts no process
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of the member, if it is a remote worker
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11215,7 +11769,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11228,7 +11782,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -11441,6 +11995,20 @@ func (x *Event) GetScope() string {
 	return ""
 }
 
+func (x *Event) GetCall() bool {
+	if x != nil {
+		return x.Call
+	}
+	return false
+}
+
+func (x *Event) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
 // Envelope carries one message from an actor of a member to an actor of another.
 type Envelope struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -11457,7 +12025,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11469,7 +12037,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11482,7 +12050,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -11565,13 +12133,17 @@ type Heartbeat struct {
 	Lineage       []uint64               `protobuf:"varint,81,rep,packed,name=lineage,proto3" json:"lineage,omitempty"`                                                                                                    // with inventory: the latest incarnations that ran on its machine, and this one; none: not reported
 	Lags          bool                   `protobuf:"varint,82,opt,name=lags,proto3" json:"lags,omitempty"`                                                                                                                 // its timers fire late, as on an overloaded machine
 	RoundTripNs   int64                  `protobuf:"varint,83,opt,name=round_trip_ns,json=roundTripNs,proto3" json:"round_trip_ns,omitempty"`                                                                              // from granted_ns until that grant arrived; 0: not reported
+	PreparesCalls bool                   `protobuf:"varint,250,opt,name=prepares_calls,json=preparesCalls,proto3" json:"prepares_calls,omitempty"`                                                                         // it accepts ExpectCalls
+	DenseCalls    bool                   `protobuf:"varint,251,opt,name=dense_calls,json=denseCalls,proto3" json:"dense_calls,omitempty"`                                                                                  // a slot holds 128 calls instead of 32
+	KnowsItems    bool                   `protobuf:"varint,220,opt,name=knows_items,json=knowsItems,proto3" json:"knows_items,omitempty"`                                                                                  // it passes index and total to attempts
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`                                                                                                      // of a remote worker; set at the server's end of its link
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11583,7 +12155,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11596,7 +12168,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -11781,6 +12353,34 @@ func (x *Heartbeat) GetRoundTripNs() int64 {
 	return 0
 }
 
+func (x *Heartbeat) GetPreparesCalls() bool {
+	if x != nil {
+		return x.PreparesCalls
+	}
+	return false
+}
+
+func (x *Heartbeat) GetDenseCalls() bool {
+	if x != nil {
+		return x.DenseCalls
+	}
+	return false
+}
+
+func (x *Heartbeat) GetKnowsItems() bool {
+	if x != nil {
+		return x.KnowsItems
+	}
+	return false
+}
+
+func (x *Heartbeat) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
 // HeldAttempt is an attempt that a member knows of: running, or ended and not yet
 // acknowledged.
 type HeldAttempt struct {
@@ -11793,7 +12393,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11805,7 +12405,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11818,7 +12418,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -11857,7 +12457,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11869,7 +12469,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11882,7 +12482,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -11968,13 +12568,14 @@ type Watches struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hash          uint64                 `protobuf:"varint,1,opt,name=hash,proto3" json:"hash,omitempty"` // 0: the list is empty
 	Watches       []*WatchedTrigger      `protobuf:"bytes,2,rep,name=watches,proto3" json:"watches,omitempty"`
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of the remote worker that may get it; 0: none may
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11986,7 +12587,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11999,7 +12600,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -12016,6 +12617,13 @@ func (x *Watches) GetWatches() []*WatchedTrigger {
 	return nil
 }
 
+func (x *Watches) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
 // AskHash: Comparer to the Comparers of the other voters, from version 7. Lost: the next round asks again.
 type AskHash struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12029,7 +12637,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12041,7 +12649,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12054,7 +12662,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *AskHash) GetMember() string {
@@ -12099,7 +12707,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12111,7 +12719,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12124,7 +12732,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -12182,7 +12790,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12194,7 +12802,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12207,7 +12815,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -12300,7 +12908,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12312,7 +12920,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12325,7 +12933,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -12360,7 +12968,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12372,7 +12980,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12385,7 +12993,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -12414,7 +13022,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12426,7 +13034,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12439,7 +13047,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -12467,7 +13075,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12479,7 +13087,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12492,7 +13100,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -12522,7 +13130,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12534,7 +13142,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12547,7 +13155,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -12579,13 +13187,14 @@ type OfferAccepted struct {
 	Session       uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
 	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
 	SentNs        int64                  `protobuf:"varint,4,opt,name=sent_ns,json=sentNs,proto3" json:"sent_ns,omitempty"`
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of a remote worker; set at the server's end of its link
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12597,7 +13206,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12610,7 +13219,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -12637,6 +13246,13 @@ func (x *OfferAccepted) GetMember() string {
 func (x *OfferAccepted) GetSentNs() int64 {
 	if x != nil {
 		return x.SentNs
+	}
+	return 0
+}
+
+func (x *OfferAccepted) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
 	}
 	return 0
 }
@@ -12673,13 +13289,16 @@ type RunAttempt struct {
 	Legacy         bool              `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"`          // of the job: see orrery.Job.Legacy
 	HandOver       *HandOver         `protobuf:"bytes,90,opt,name=hand_over,json=handOver,proto3" json:"hand_over,omitempty"`
 	ArchivesOutput bool              `protobuf:"varint,190,opt,name=archives_output,json=archivesOutput,proto3" json:"archives_output,omitempty"` // the cluster has an archive, and the job keeps history
+	Index          uint32            `protobuf:"varint,220,opt,name=index,proto3" json:"index,omitempty"`                                         // of its item or member, from 0
+	Total          uint32            `protobuf:"varint,221,opt,name=total,proto3" json:"total,omitempty"`                                         // items or members; 0: sent by an older leader
+	Admission      uint64            `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`                                 // of the remote worker that may get it; 0: none may
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12691,7 +13310,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12704,7 +13323,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -12889,6 +13508,175 @@ func (x *RunAttempt) GetArchivesOutput() bool {
 	return false
 }
 
+func (x *RunAttempt) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *RunAttempt) GetTotal() uint32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *RunAttempt) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
+// ExpectCalls: Dispatcher to Executor, shortly before a burst: the member will probably get these calls, and may
+// connect for them. It commits neither side to anything. Lost or late: the calls connect by themselves. Duplicated:
+// the counts do not add up.
+type ExpectCalls struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Session       uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	InNs          int64                  `protobuf:"varint,3,opt,name=in_ns,json=inNs,proto3" json:"in_ns,omitempty"` // from when it was sent until they are due
+	Calls         []*ExpectedCalls       `protobuf:"bytes,4,rep,name=calls,proto3" json:"calls,omitempty"`
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of the remote worker that may get it; 0: none may
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpectCalls) Reset() {
+	*x = ExpectCalls{}
+	mi := &file_orrery_proto_msgTypes[133]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpectCalls) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpectCalls) ProtoMessage() {}
+
+func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[133]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
+func (*ExpectCalls) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{133}
+}
+
+func (x *ExpectCalls) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *ExpectCalls) GetSession() uint64 {
+	if x != nil {
+		return x.Session
+	}
+	return 0
+}
+
+func (x *ExpectCalls) GetInNs() int64 {
+	if x != nil {
+		return x.InNs
+	}
+	return 0
+}
+
+func (x *ExpectCalls) GetCalls() []*ExpectedCalls {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+func (x *ExpectCalls) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
+// ExpectedCalls are calls that connect in the same way.
+type ExpectedCalls struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Executor      string                 `protobuf:"bytes,1,opt,name=executor,proto3" json:"executor,omitempty"`
+	Options       map[string]string      `protobuf:"bytes,2,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // only those that say how to connect; no secrets
+	Confinement   *Confinement           `protobuf:"bytes,3,opt,name=confinement,proto3" json:"confinement,omitempty"`
+	Count         uint32                 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpectedCalls) Reset() {
+	*x = ExpectedCalls{}
+	mi := &file_orrery_proto_msgTypes[134]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpectedCalls) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpectedCalls) ProtoMessage() {}
+
+func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[134]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
+func (*ExpectedCalls) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{134}
+}
+
+func (x *ExpectedCalls) GetExecutor() string {
+	if x != nil {
+		return x.Executor
+	}
+	return ""
+}
+
+func (x *ExpectedCalls) GetOptions() map[string]string {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *ExpectedCalls) GetConfinement() *Confinement {
+	if x != nil {
+		return x.Confinement
+	}
+	return nil
+}
+
+func (x *ExpectedCalls) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // Confinement mirrors orrery.Confinement.
 type Confinement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12901,7 +13689,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12913,7 +13701,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12926,7 +13714,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Confinement) GetScope() string {
@@ -12957,13 +13745,14 @@ type AttemptStarted struct {
 	Attempt       *AttemptRef            `protobuf:"bytes,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
 	Incarnation   uint64                 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of a remote worker; set at the server's end of its link
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12975,7 +13764,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12988,7 +13777,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -13019,6 +13808,13 @@ func (x *AttemptStarted) GetIncarnation() uint64 {
 	return 0
 }
 
+func (x *AttemptStarted) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
 // AttemptRefused: Executor to Dispatcher: never started here and never will be, under
 // this fence.
 type AttemptRefused struct {
@@ -13028,13 +13824,14 @@ type AttemptRefused struct {
 	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
 	Incarnation   uint64                 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of a remote worker; set at the server's end of its link
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13046,7 +13843,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13059,7 +13856,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -13097,6 +13894,13 @@ func (x *AttemptRefused) GetReason() string {
 	return ""
 }
 
+func (x *AttemptRefused) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
 // CancelAttempt: Dispatcher to Executor, repeated while the attempt is held.
 type CancelAttempt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13110,7 +13914,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13122,7 +13926,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13135,7 +13939,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -13179,7 +13983,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13191,7 +13995,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13204,7 +14008,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -13235,13 +14039,14 @@ type AttemptDone struct {
 	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Attempt       *AttemptRef            `protobuf:"bytes,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Result        *Result                `protobuf:"bytes,4,opt,name=result,proto3" json:"result,omitempty"`
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of a remote worker; set at the server's end of its link
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13253,7 +14058,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13266,7 +14071,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -13297,6 +14102,13 @@ func (x *AttemptDone) GetResult() *Result {
 	return nil
 }
 
+func (x *AttemptDone) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
 // AttemptDoneAck: Dispatcher to Executor, only from a committed Finish.
 type AttemptDoneAck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13307,7 +14119,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13319,7 +14131,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13332,7 +14144,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -13353,13 +14165,14 @@ type ClientRequest struct {
 	Request       *Request               `protobuf:"bytes,4,opt,name=request,proto3" json:"request,omitempty"`
 	Actor         string                 `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`               // of that member; "" is its gateway, which forwarded the request
 	AgeNs         int64                  `protobuf:"varint,6,opt,name=age_ns,json=ageNs,proto3" json:"age_ns,omitempty"` // time since it reached the first gateway; without issued_ns, the leader uses now minus this
+	Withdraws     uint64                 `protobuf:"varint,200,opt,name=withdraws,proto3" json:"withdraws,omitempty"`    // instead of a request: the id of a read whose caller has gone
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13371,7 +14184,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13384,7 +14197,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -13429,6 +14242,13 @@ func (x *ClientRequest) GetAgeNs() int64 {
 	return 0
 }
 
+func (x *ClientRequest) GetWithdraws() uint64 {
+	if x != nil {
+		return x.Withdraws
+	}
+	return 0
+}
+
 type ClientReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -13440,7 +14260,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13452,7 +14272,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13465,7 +14285,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -13551,6 +14371,9 @@ type Request struct {
 	//	*Request_SetArchive
 	//	*Request_FlushArchive
 	//	*Request_ListArchiveRows
+	//	*Request_Schedules
+	//	*Request_WriteWorker
+	//	*Request_ListWorkers
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -13558,7 +14381,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13570,7 +14393,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13583,7 +14406,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Request) GetRequestId() string {
@@ -14096,6 +14919,33 @@ func (x *Request) GetListArchiveRows() *ListArchiveRowsRequest {
 	return nil
 }
 
+func (x *Request) GetSchedules() *SchedulesRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Schedules); ok {
+			return x.Schedules
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetWriteWorker() *WriteWorker {
+	if x != nil {
+		if x, ok := x.Body.(*Request_WriteWorker); ok {
+			return x.WriteWorker
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetListWorkers() *ListWorkersRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_ListWorkers); ok {
+			return x.ListWorkers
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -14310,6 +15160,18 @@ type Request_ListArchiveRows struct {
 	ListArchiveRows *ListArchiveRowsRequest `protobuf:"bytes,172,opt,name=list_archive_rows,json=listArchiveRows,proto3,oneof"`
 }
 
+type Request_Schedules struct {
+	Schedules *SchedulesRequest `protobuf:"bytes,200,opt,name=schedules,proto3,oneof"`
+}
+
+type Request_WriteWorker struct {
+	WriteWorker *WriteWorker `protobuf:"bytes,260,opt,name=write_worker,json=writeWorker,proto3,oneof"`
+}
+
+type Request_ListWorkers struct {
+	ListWorkers *ListWorkersRequest `protobuf:"bytes,261,opt,name=list_workers,json=listWorkers,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -14414,6 +15276,12 @@ func (*Request_FlushArchive) isRequest_Body() {}
 
 func (*Request_ListArchiveRows) isRequest_Body() {}
 
+func (*Request_Schedules) isRequest_Body() {}
+
+func (*Request_WriteWorker) isRequest_Body() {}
+
+func (*Request_ListWorkers) isRequest_Body() {}
+
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14425,7 +15293,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14437,7 +15305,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14450,7 +15318,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -14479,7 +15347,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14491,7 +15359,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14504,7 +15372,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -14525,6 +15393,7 @@ func (x *IdentifyRequest) GetHash() []byte {
 type TrialRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	JobsAdded     map[string]int64       `protobuf:"bytes,110,rep,name=jobs_added,json=jobsAdded,proto3" json:"jobs_added,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // in the last part: how many jobs all parts bring into each scope
+	JobsCreated   int64                  `protobuf:"varint,210,opt,name=jobs_created,json=jobsCreated,proto3" json:"jobs_created,omitempty"`                                                                     // likewise, how many of their jobs are new to the cluster
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
 	Named         []*Named               `protobuf:"bytes,2,rep,name=named,proto3" json:"named,omitempty"`                           // written first, in order
 	Jobs          *WriteJobs             `protobuf:"bytes,3,opt,name=jobs,proto3" json:"jobs,omitempty"`                             // without bases, versions and due times
@@ -14536,7 +15405,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14548,7 +15417,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14561,7 +15430,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -14569,6 +15438,13 @@ func (x *TrialRequest) GetJobsAdded() map[string]int64 {
 		return x.JobsAdded
 	}
 	return nil
+}
+
+func (x *TrialRequest) GetJobsCreated() int64 {
+	if x != nil {
+		return x.JobsCreated
+	}
+	return 0
 }
 
 func (x *TrialRequest) GetConsistent() bool {
@@ -14619,7 +15495,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14631,7 +15507,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14644,7 +15520,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Objection) GetKind() string {
@@ -14686,7 +15562,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14698,7 +15574,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14711,7 +15587,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Detach) GetJob() string {
@@ -14744,7 +15620,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14756,7 +15632,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14769,7 +15645,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -14832,7 +15708,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14844,7 +15720,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14857,7 +15733,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -14895,7 +15771,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14907,7 +15783,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14920,7 +15796,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Pipeline) GetName() string {
@@ -14970,7 +15846,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14982,7 +15858,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14995,7 +15871,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -15031,7 +15907,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15043,7 +15919,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15056,7 +15932,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -15085,7 +15961,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15097,7 +15973,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15110,7 +15986,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -15151,7 +16027,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15163,7 +16039,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15176,7 +16052,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *JobRequest) GetName() string {
@@ -15207,7 +16083,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15219,7 +16095,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15232,7 +16108,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -15274,7 +16150,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15286,7 +16162,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15299,7 +16175,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *RunRequest) GetName() string {
@@ -15332,7 +16208,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15344,7 +16220,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15357,7 +16233,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -15378,7 +16254,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15390,7 +16266,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15403,7 +16279,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -15444,7 +16320,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15456,7 +16332,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15469,7 +16345,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -15540,7 +16416,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15552,7 +16428,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15565,7 +16441,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -15602,7 +16478,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15614,7 +16490,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15627,7 +16503,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -15660,7 +16536,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15672,7 +16548,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15685,7 +16561,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -15706,7 +16582,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15718,7 +16594,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15731,7 +16607,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -15759,7 +16635,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15771,7 +16647,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15784,7 +16660,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -15819,7 +16695,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15831,7 +16707,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15844,7 +16720,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -15879,7 +16755,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15891,7 +16767,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15904,7 +16780,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -15936,20 +16812,21 @@ type ListJobsRequest struct {
 	Brief      bool                   `protobuf:"varint,11,opt,name=brief,proto3" json:"brief,omitempty"` // only the states, without definitions or dependents
 	After      string                 `protobuf:"bytes,12,opt,name=after,proto3" json:"after,omitempty"`  // only names after this one, for paging at no cost for earlier pages; requires order by name
 	// Only with find_jobs.
-	Search        string   `protobuf:"bytes,13,opt,name=search,proto3" json:"search,omitempty"`  // in name, display name, owner or command, ignoring case
-	Masked        bool     `protobuf:"varint,14,opt,name=masked,proto3" json:"masked,omitempty"` // search ignores text that may be a secret
-	Owner         string   `protobuf:"bytes,15,opt,name=owner,proto3" json:"owner,omitempty"`
-	Executor      string   `protobuf:"bytes,16,opt,name=executor,proto3" json:"executor,omitempty"`
-	Running       bool     `protobuf:"varint,17,opt,name=running,proto3" json:"running,omitempty"`        // an execution has started and not ended
-	Description   string   `protobuf:"bytes,95,opt,name=description,proto3" json:"description,omitempty"` // version 7: part of it, ignoring case
-	Attention     []string `protobuf:"bytes,19,rep,name=attention,proto3" json:"attention,omitempty"`     // with the status attention: the jobs that need it, which only the leader knows
+	Search        string    `protobuf:"bytes,13,opt,name=search,proto3" json:"search,omitempty"`  // in name, display name, owner or command, ignoring case
+	Masked        bool      `protobuf:"varint,14,opt,name=masked,proto3" json:"masked,omitempty"` // search ignores text that may be a secret
+	Owner         string    `protobuf:"bytes,15,opt,name=owner,proto3" json:"owner,omitempty"`
+	Executor      string    `protobuf:"bytes,16,opt,name=executor,proto3" json:"executor,omitempty"`
+	Running       bool      `protobuf:"varint,17,opt,name=running,proto3" json:"running,omitempty"`        // an execution has started and not ended
+	Description   string    `protobuf:"bytes,95,opt,name=description,proto3" json:"description,omitempty"` // version 7: part of it, ignoring case
+	Attention     []string  `protobuf:"bytes,19,rep,name=attention,proto3" json:"attention,omitempty"`     // with the status attention: the jobs that need it, which only the leader knows
+	Part          *ListPart `protobuf:"bytes,200,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15961,7 +16838,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15974,7 +16851,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -16110,6 +16987,349 @@ func (x *ListJobsRequest) GetAttention() []string {
 	return nil
 }
 
+func (x *ListJobsRequest) GetPart() *ListPart {
+	if x != nil {
+		return x.Part
+	}
+	return nil
+}
+
+// A long list is read in parts, at a cost that grows only with its length. The first request gets a page and the ids
+// that follow it, and further ones get the records of those ids.
+type ListPart struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Following     uint64                 `protobuf:"varint,1,opt,name=following,proto3" json:"following,omitempty"` // how many ids to return after the page; the server has a limit
+	After         *ListPosition          `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`          // the list begins after this, and total is unknown
+	Ids           []uint64               `protobuf:"varint,3,rep,packed,name=ids,proto3" json:"ids,omitempty"`      // the list consists of those of these that still exist and match, in this order
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListPart) Reset() {
+	*x = ListPart{}
+	mi := &file_orrery_proto_msgTypes[170]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPart) ProtoMessage() {}
+
+func (x *ListPart) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[170]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
+func (*ListPart) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{170}
+}
+
+func (x *ListPart) GetFollowing() uint64 {
+	if x != nil {
+		return x.Following
+	}
+	return 0
+}
+
+func (x *ListPart) GetAfter() *ListPosition {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *ListPart) GetIds() []uint64 {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+type ListRest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ids           []uint64               `protobuf:"varint,1,rep,packed,name=ids,proto3" json:"ids,omitempty"` // that follow the page
+	Last          *ListPosition          `protobuf:"bytes,2,opt,name=last,proto3" json:"last,omitempty"`       // of the last of them, if the list goes on
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRest) Reset() {
+	*x = ListRest{}
+	mi := &file_orrery_proto_msgTypes[171]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRest) ProtoMessage() {}
+
+func (x *ListRest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[171]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
+func (*ListRest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{171}
+}
+
+func (x *ListRest) GetIds() []uint64 {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+func (x *ListRest) GetLast() *ListPosition {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
+// A position in the order of a list. Only servers interpret it.
+type ListPosition struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        int64                  `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	Then          string                 `protobuf:"bytes,3,opt,name=then,proto3" json:"then,omitempty"`
+	Id            uint64                 `protobuf:"varint,4,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListPosition) Reset() {
+	*x = ListPosition{}
+	mi := &file_orrery_proto_msgTypes[172]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPosition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPosition) ProtoMessage() {}
+
+func (x *ListPosition) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[172]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
+func (*ListPosition) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{172}
+}
+
+func (x *ListPosition) GetNumber() int64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ListPosition) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ListPosition) GetThen() string {
+	if x != nil {
+		return x.Then
+	}
+	return ""
+}
+
+func (x *ListPosition) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+// Asks for the enabled jobs, in groups that have the same due times and the same pauses.
+type SchedulesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`        // a pattern of names; "": all
+	Search        string                 `protobuf:"bytes,3,opt,name=search,proto3" json:"search,omitempty"`  // as in ListJobsRequest
+	Masked        bool                   `protobuf:"varint,4,opt,name=masked,proto3" json:"masked,omitempty"` // likewise
+	Except        string                 `protobuf:"bytes,5,opt,name=except,proto3" json:"except,omitempty"`  // the name of a job to leave out
+	Names         uint32                 `protobuf:"varint,6,opt,name=names,proto3" json:"names,omitempty"`   // how many to return of each group; at least one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulesRequest) Reset() {
+	*x = SchedulesRequest{}
+	mi := &file_orrery_proto_msgTypes[173]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulesRequest) ProtoMessage() {}
+
+func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[173]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
+func (*SchedulesRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{173}
+}
+
+func (x *SchedulesRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *SchedulesRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *SchedulesRequest) GetSearch() string {
+	if x != nil {
+		return x.Search
+	}
+	return ""
+}
+
+func (x *SchedulesRequest) GetMasked() bool {
+	if x != nil {
+		return x.Masked
+	}
+	return false
+}
+
+func (x *SchedulesRequest) GetExcept() string {
+	if x != nil {
+		return x.Except
+	}
+	return ""
+}
+
+func (x *SchedulesRequest) GetNames() uint32 {
+	if x != nil {
+		return x.Names
+	}
+	return 0
+}
+
+type ScheduleGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Example       *JobRecord             `protobuf:"bytes,1,opt,name=example,proto3" json:"example,omitempty"` // one of the jobs, with only what determines its due times
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Jobs          uint64                 `protobuf:"varint,3,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	Names         []string               `protobuf:"bytes,4,rep,name=names,proto3" json:"names,omitempty"` // the first ones, sorted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduleGroup) Reset() {
+	*x = ScheduleGroup{}
+	mi := &file_orrery_proto_msgTypes[174]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduleGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduleGroup) ProtoMessage() {}
+
+func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[174]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
+func (*ScheduleGroup) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{174}
+}
+
+func (x *ScheduleGroup) GetExample() *JobRecord {
+	if x != nil {
+		return x.Example
+	}
+	return nil
+}
+
+func (x *ScheduleGroup) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *ScheduleGroup) GetJobs() uint64 {
+	if x != nil {
+		return x.Jobs
+	}
+	return 0
+}
+
+func (x *ScheduleGroup) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
 // ListRunsRequest asks for the latest runs of jobs: executions that started, or ended without being
 // skipped.
 type ListRunsRequest struct {
@@ -16123,7 +17343,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16135,7 +17355,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16148,7 +17368,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -16183,7 +17403,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16195,7 +17415,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16208,7 +17428,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -16237,7 +17457,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16249,7 +17469,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16262,7 +17482,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -16298,7 +17518,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16310,7 +17530,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16323,7 +17543,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -16371,13 +17591,14 @@ type ListExecutionsRequest struct {
 	Booking       string                 `protobuf:"bytes,151,opt,name=booking,proto3" json:"booking,omitempty"`            // the key of its booking, or of the one that it repairs
 	By            string                 `protobuf:"bytes,152,opt,name=by,proto3" json:"by,omitempty"`                      // the name of its author, ignoring case
 	Completeness  bool                   `protobuf:"varint,153,opt,name=completeness,proto3" json:"completeness,omitempty"` // the response has complete_since_ns
+	Part          *ListPart              `protobuf:"bytes,200,opt,name=part,proto3" json:"part,omitempty"`                  // not with looks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16389,7 +17610,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16402,7 +17623,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -16559,6 +17780,13 @@ func (x *ListExecutionsRequest) GetCompleteness() bool {
 	return false
 }
 
+func (x *ListExecutionsRequest) GetPart() *ListPart {
+	if x != nil {
+		return x.Part
+	}
+	return nil
+}
+
 type ListSecretsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
@@ -16570,7 +17798,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16582,7 +17810,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16595,7 +17823,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -16633,7 +17861,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16645,7 +17873,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16658,7 +17886,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -16713,13 +17941,14 @@ type BookRequest struct {
 	OtherKey      string `protobuf:"bytes,80,opt,name=other_key,json=otherKey,proto3" json:"other_key,omitempty"`
 	OnlyAsks      bool   `protobuf:"varint,81,opt,name=only_asks,json=onlyAsks,proto3" json:"only_asks,omitempty"` // version 7, with needs_room: store nothing, even if it could start
 	Body          *Body  `protobuf:"bytes,90,opt,name=body,proto3" json:"body,omitempty"`                          // version 7
+	Size          int64  `protobuf:"varint,260,opt,name=size,proto3" json:"size,omitempty"`                        // of the file in source; the leader computes a remote worker's values from it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16731,7 +17960,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16744,7 +17973,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *BookRequest) GetName() string {
@@ -16831,6 +18060,13 @@ func (x *BookRequest) GetBody() *Body {
 	return nil
 }
 
+func (x *BookRequest) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
 // PingRequest reports on a run of a job elsewhere.
 type PingRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -16852,7 +18088,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16864,7 +18100,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16877,7 +18113,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *PingRequest) GetName() string {
@@ -16997,7 +18233,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17009,7 +18245,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17022,7 +18258,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -17107,7 +18343,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17119,7 +18355,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17132,7 +18368,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -17173,7 +18409,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17185,7 +18421,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17198,7 +18434,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -17267,7 +18503,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17279,7 +18515,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17292,7 +18528,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -17342,19 +18578,22 @@ type Response struct {
 	Objections      []*Objection           `protobuf:"bytes,130,rep,name=objections,proto3" json:"objections,omitempty"`                                     // trial
 	Dropped         []*DroppedWrite        `protobuf:"bytes,90,rep,name=dropped,proto3" json:"dropped,omitempty"`                                            // with status, on request: by job
 	Concerns        []*Concern             `protobuf:"bytes,91,rep,name=concerns,proto3" json:"concerns,omitempty"`                                          // attention, in no order; cut says that there are more
+	Rest            *ListRest              `protobuf:"bytes,200,opt,name=rest,proto3" json:"rest,omitempty"`                                                 // a list with a part; absent: an older release has ignored the part
+	Schedules       []*ScheduleGroup       `protobuf:"bytes,201,rep,name=schedules,proto3" json:"schedules,omitempty"`                                       // by first name; none if cut
 	Quotas          []*Fill                `protobuf:"bytes,110,rep,name=quotas,proto3" json:"quotas,omitempty"`                                             // with status, on request: of the reader's scopes, by scope
 	Full            []*Fill                `protobuf:"bytes,111,rep,name=full,proto3" json:"full,omitempty"`                                                 // likewise: the shared tables that are full, or in which a scope has used its share
 	Archive         *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                                           // with status and list_archive_rows; absent: there never was one
 	ArchiveRows     []*ArchiveRow          `protobuf:"bytes,171,rep,name=archive_rows,json=archiveRows,proto3" json:"archive_rows,omitempty"`                // list_archive_rows, the latest first; more is the next value of before
 	CompleteSinceNs int64                  `protobuf:"varint,150,opt,name=complete_since_ns,json=completeSinceNs,proto3" json:"complete_since_ns,omitempty"` // executions: matching ones that were created before this may have left the history; 0: none has
 	LastExecution   uint64                 `protobuf:"varint,190,opt,name=last_execution,json=lastExecution,proto3" json:"last_execution,omitempty"`         // with status, while there is an archive: the highest id so far
+	Workers         []*WorkerRecord        `protobuf:"bytes,260,rep,name=workers,proto3" json:"workers,omitempty"`                                           // by name
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17366,7 +18605,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17379,7 +18618,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -17599,6 +18838,20 @@ func (x *Response) GetConcerns() []*Concern {
 	return nil
 }
 
+func (x *Response) GetRest() *ListRest {
+	if x != nil {
+		return x.Rest
+	}
+	return nil
+}
+
+func (x *Response) GetSchedules() []*ScheduleGroup {
+	if x != nil {
+		return x.Schedules
+	}
+	return nil
+}
+
 func (x *Response) GetQuotas() []*Fill {
 	if x != nil {
 		return x.Quotas
@@ -17641,6 +18894,13 @@ func (x *Response) GetLastExecution() uint64 {
 	return 0
 }
 
+func (x *Response) GetWorkers() []*WorkerRecord {
+	if x != nil {
+		return x.Workers
+	}
+	return nil
+}
+
 // JobRuns holds the current and latest runs of a job.
 type JobRuns struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -17655,7 +18915,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17667,7 +18927,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17680,7 +18940,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -17730,7 +18990,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17742,7 +19002,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17755,7 +19015,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -17795,7 +19055,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17807,7 +19067,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17820,7 +19080,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *Run) GetId() uint64 {
@@ -17896,7 +19156,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17908,7 +19168,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17921,7 +19181,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -18047,7 +19307,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18059,7 +19319,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18072,7 +19332,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -18107,7 +19367,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18119,7 +19379,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18132,7 +19392,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *SecretView) GetName() string {
@@ -18216,7 +19476,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18228,7 +19488,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18241,7 +19501,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -18322,7 +19582,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18334,7 +19594,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18347,7 +19607,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *Fill) GetOf() string {
@@ -18404,7 +19664,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18416,7 +19676,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18429,7 +19689,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -18472,7 +19732,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18484,7 +19744,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18497,7 +19757,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -18549,7 +19809,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18561,7 +19821,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18574,7 +19834,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -18723,7 +19983,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18735,7 +19995,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18748,7 +20008,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -18791,7 +20051,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18803,7 +20063,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18816,7 +20076,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -18909,7 +20169,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18921,7 +20181,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18934,7 +20194,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -18979,7 +20239,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18991,7 +20251,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19004,7 +20264,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -19038,7 +20298,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19050,7 +20310,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19063,7 +20323,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -19082,7 +20342,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19094,7 +20354,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19107,7 +20367,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -19119,7 +20379,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19131,7 +20391,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19144,7 +20404,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -19156,7 +20416,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19168,7 +20428,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19181,7 +20441,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -19196,7 +20456,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19208,7 +20468,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19221,7 +20481,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *Archived) GetName() string {
@@ -19263,7 +20523,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19275,7 +20535,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19288,7 +20548,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -19368,7 +20628,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19380,7 +20640,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19393,7 +20653,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -19444,7 +20704,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19456,7 +20716,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19469,7 +20729,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -19512,7 +20772,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19524,7 +20784,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19537,7 +20797,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -19554,11 +20814,314 @@ func (x *NotedAttempt) GetResult() *Result {
 	return nil
 }
 
+// WorkerRecord is a remote worker, from version 7. It stays after a removal, so that its key stays void.
+type WorkerRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Admission     uint64                 `protobuf:"varint,1,opt,name=admission,proto3" json:"admission,omitempty"` // tells apart the workers that have had a name; drawn like the ids of tokens
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	KeyHash       []byte                 `protobuf:"bytes,3,opt,name=key_hash,json=keyHash,proto3" json:"key_hash,omitempty"` // SHA-256; never passed on to clients
+	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`                    // of its token, as are the following
+	Tags          map[string]string      `protobuf:"bytes,5,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Token         uint64                 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`
+	TokenName     string                 `protobuf:"bytes,7,opt,name=token_name,json=tokenName,proto3" json:"token_name,omitempty"`
+	AdmittedNs    int64                  `protobuf:"varint,8,opt,name=admitted_ns,json=admittedNs,proto3" json:"admitted_ns,omitempty"`
+	RemovedNs     int64                  `protobuf:"varint,9,opt,name=removed_ns,json=removedNs,proto3" json:"removed_ns,omitempty"` // 0: it is a member
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerRecord) Reset() {
+	*x = WorkerRecord{}
+	mi := &file_orrery_proto_msgTypes[213]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerRecord) ProtoMessage() {}
+
+func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[213]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
+func (*WorkerRecord) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{213}
+}
+
+func (x *WorkerRecord) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
+func (x *WorkerRecord) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WorkerRecord) GetKeyHash() []byte {
+	if x != nil {
+		return x.KeyHash
+	}
+	return nil
+}
+
+func (x *WorkerRecord) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *WorkerRecord) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
+func (x *WorkerRecord) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *WorkerRecord) GetTokenName() string {
+	if x != nil {
+		return x.TokenName
+	}
+	return ""
+}
+
+func (x *WorkerRecord) GetAdmittedNs() int64 {
+	if x != nil {
+		return x.AdmittedNs
+	}
+	return 0
+}
+
+func (x *WorkerRecord) GetRemovedNs() int64 {
+	if x != nil {
+		return x.RemovedNs
+	}
+	return 0
+}
+
+type WriteWorker struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Change:
+	//
+	//	*WriteWorker_Admit
+	//	*WriteWorker_Remove
+	Change        isWriteWorker_Change `protobuf_oneof:"change"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteWorker) Reset() {
+	*x = WriteWorker{}
+	mi := &file_orrery_proto_msgTypes[214]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteWorker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteWorker) ProtoMessage() {}
+
+func (x *WriteWorker) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[214]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
+func (*WriteWorker) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{214}
+}
+
+func (x *WriteWorker) GetChange() isWriteWorker_Change {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *WriteWorker) GetAdmit() *AdmitWorker {
+	if x != nil {
+		if x, ok := x.Change.(*WriteWorker_Admit); ok {
+			return x.Admit
+		}
+	}
+	return nil
+}
+
+func (x *WriteWorker) GetRemove() string {
+	if x != nil {
+		if x, ok := x.Change.(*WriteWorker_Remove); ok {
+			return x.Remove
+		}
+	}
+	return ""
+}
+
+type isWriteWorker_Change interface {
+	isWriteWorker_Change()
+}
+
+type WriteWorker_Admit struct {
+	Admit *AdmitWorker `protobuf:"bytes,1,opt,name=admit,proto3,oneof"` // its author is the token
+}
+
+type WriteWorker_Remove struct {
+	Remove string `protobuf:"bytes,2,opt,name=remove,proto3,oneof"` // a name
+}
+
+func (*WriteWorker_Admit) isWriteWorker_Change() {}
+
+func (*WriteWorker_Remove) isWriteWorker_Change() {}
+
+type AdmitWorker struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	KeyHash       []byte                 `protobuf:"bytes,2,opt,name=key_hash,json=keyHash,proto3" json:"key_hash,omitempty"`
+	NameTaken     bool                   `protobuf:"varint,3,opt,name=name_taken,json=nameTaken,proto3" json:"name_taken,omitempty"` // by a member of the gossip; set by the leader
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AdmitWorker) Reset() {
+	*x = AdmitWorker{}
+	mi := &file_orrery_proto_msgTypes[215]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AdmitWorker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AdmitWorker) ProtoMessage() {}
+
+func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[215]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
+func (*AdmitWorker) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{215}
+}
+
+func (x *AdmitWorker) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AdmitWorker) GetKeyHash() []byte {
+	if x != nil {
+		return x.KeyHash
+	}
+	return nil
+}
+
+func (x *AdmitWorker) GetNameTaken() bool {
+	if x != nil {
+		return x.NameTaken
+	}
+	return false
+}
+
+type ListWorkersRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // "": all, including those that were removed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListWorkersRequest) Reset() {
+	*x = ListWorkersRequest{}
+	mi := &file_orrery_proto_msgTypes[216]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListWorkersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListWorkersRequest) ProtoMessage() {}
+
+func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[216]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
+func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{216}
+}
+
+func (x *ListWorkersRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *ListWorkersRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 var File_orrery_proto protoreflect.FileDescriptor
 
 const file_orrery_proto_rawDesc = "" +
 	"\n" +
-	"\forrery.proto\x12\torrery.v1\"\x87\x11\n" +
+	"\forrery.proto\x12\torrery.v1\"\x96\x12\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12 \n" +
@@ -19619,7 +21182,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04uses\x180 \x03(\v2\x18.orrery.v1.Job.UsesEntryR\x04uses\x12\x1f\n" +
 	"\vpause_after\x181 \x01(\x03R\n" +
 	"pauseAfter\x12\x16\n" +
-	"\x06legacy\x18_ \x01(\bR\x06legacy\x1a7\n" +
+	"\x06legacy\x18_ \x01(\bR\x06legacy\x12$\n" +
+	"\x04each\x18\xdc\x01 \x01(\v2\x0f.orrery.v1.EachR\x04each\x12\x1b\n" +
+	"\bparallel\x18\xdd\x01 \x01(\x03R\bparallel\x12*\n" +
+	"\x10parallel_percent\x18\xde\x01 \x01(\bR\x0fparallelPercent\x12\x1e\n" +
+	"\n" +
+	"stop_after\x18\xdf\x01 \x01(\x03R\tstopAfter\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
@@ -19640,7 +21208,16 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a7\n" +
 	"\tUsesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01J\x04\b\x1e\x10\x1f\"\xbe\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01J\x04\b\x1e\x10\x1f\"\xdc\x01\n" +
+	"\x04Each\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04list\x18\x02 \x03(\tR\x04list\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\tR\x04from\x12\x16\n" +
+	"\x06shards\x18\x04 \x01(\x03R\x06shards\x123\n" +
+	"\x06params\x18\x05 \x03(\v2\x1b.orrery.v1.Each.ParamsEntryR\x06params\x1aK\n" +
+	"\vParamsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
+	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\"\xbe\x01\n" +
 	"\x05Param\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\rR\x04type\x12\x18\n" +
 	"\achoices\x18\x02 \x03(\tR\achoices\x12\x1d\n" +
@@ -19804,9 +21381,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\"\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"7\n" +
 	"\bHandOver\x12\x16\n" +
-	"\x06secret\x18\x01 \x03(\tR\x06secret\"\xbc\x01\n" +
+	"\x06secret\x18\x01 \x03(\tR\x06secret\x12\x13\n" +
+	"\x04list\x18\xdc\x01 \x01(\bR\x04list\"\xbc\x01\n" +
 	"\x06Handed\x12\x16\n" +
 	"\x06output\x18\x01 \x01(\fR\x06output\x12\x16\n" +
 	"\x06stdout\x18\x02 \x01(\fR\x06stdout\x12\x10\n" +
@@ -19829,7 +21407,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x8d\x13\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xcb\x13\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -19891,7 +21469,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\rflush_archive\x18\xab\x01 \x01(\v2\x17.orrery.v1.FlushArchiveH\x00R\fflushArchive\x12<\n" +
 	"\fcopy_history\x18\xac\x01 \x01(\v2\x16.orrery.v1.CopyHistoryH\x00R\vcopyHistory\x12&\n" +
 	"\x04seal\x18\xad\x01 \x01(\v2\x0f.orrery.v1.SealH\x00R\x04seal\x122\n" +
-	"\barchived\x18\xae\x01 \x01(\v2\x13.orrery.v1.ArchivedH\x00R\barchivedB\x06\n" +
+	"\barchived\x18\xae\x01 \x01(\v2\x13.orrery.v1.ArchivedH\x00R\barchived\x12<\n" +
+	"\fwrite_worker\x18\x84\x02 \x01(\v2\x16.orrery.v1.WriteWorkerH\x00R\vwriteWorkerB\x06\n" +
 	"\x04body\"\xfd\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -19952,10 +21531,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12/\n" +
 	"\bdecision\x18\x03 \x01(\v2\x13.orrery.v1.DecisionR\bdecision\x12*\n" +
 	"\amembers\x18\x04 \x03(\v2\x10.orrery.v1.PlaceR\amembers\x12\x1a\n" +
-	"\bbookings\x18\x05 \x01(\rR\bbookings\"A\n" +
+	"\bbookings\x18\x05 \x01(\rR\bbookings\"`\n" +
 	"\x05Place\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
-	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\"\xc7\x01\n" +
+	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xc7\x01\n" +
 	"\aTrigger\x12+\n" +
 	"\x06manual\x18\x01 \x01(\v2\x11.orrery.v1.ManualH\x00R\x06manual\x12,\n" +
 	"\x05chain\x18\x02 \x01(\v2\x14.orrery.v1.OutboxKeyH\x00R\x05chain\x121\n" +
@@ -20033,11 +21613,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x01n\x18\x02 \x01(\rR\x01n\x12&\n" +
 	"\x05place\x18\x03 \x01(\v2\x10.orrery.v1.PlaceR\x05place\"5\n" +
 	"\x06Finish\x12+\n" +
-	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.FinishItemR\x05items\"h\n" +
+	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.FinishItemR\x05items\"\x9f\x01\n" +
 	"\n" +
 	"FinishItem\x12/\n" +
 	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12)\n" +
-	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06result\"1\n" +
+	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x16\n" +
+	"\x06member\x18\x03 \x01(\tR\x06member\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"1\n" +
 	"\x04Lost\x12)\n" +
 	"\x05items\x18\x01 \x03(\v2\x13.orrery.v1.LostItemR\x05items\"q\n" +
 	"\bLostItem\x12/\n" +
@@ -20261,7 +21843,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fformer_triggers\x18\v \x03(\v2\x18.orrery.v1.FormerTriggerR\x0eformerTriggers\x12!\n" +
 	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\x12\x1f\n" +
 	"\vlegacy_kept\x18` \x01(\bR\n" +
-	"legacyKept\"\xbb\x11\n" +
+	"legacyKept\"\xf4\x11\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -20340,7 +21922,13 @@ const file_orrery_proto_rawDesc = "" +
 	"runs_aside\x18\x97\x01 \x01(\x04R\trunsAside\x12 \n" +
 	"\vskips_aside\x18\x98\x01 \x01(\x04R\n" +
 	"skipsAside\x129\n" +
-	"\fformer_names\x18\xa0\x01 \x03(\v2\x15.orrery.v1.FormerNameR\vformerNames\"T\n" +
+	"\fformer_names\x18\xa0\x01 \x03(\v2\x15.orrery.v1.FormerNameR\vformerNames\x127\n" +
+	"\vusual_items\x18\xf0\x01 \x01(\v2\x15.orrery.v1.UsualItemsR\n" +
+	"usualItems\";\n" +
+	"\n" +
+	"UsualItems\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\x17\n" +
+	"\amean_ns\x18\x02 \x01(\x03R\x06meanNs\"T\n" +
 	"\n" +
 	"FormerName\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
@@ -20401,7 +21989,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xdd\x11\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xa1\x13\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -20445,6 +22033,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vreleased_ns\x18% \x01(\x03R\n" +
 	"releasedNs\x12#\n" +
 	"\rreleased_term\x18& \x01(\x04R\freleasedTerm\x12\x1a\n" +
+	"\bready_ns\x18\xfa\x01 \x01(\x03R\areadyNs\x12\x1a\n" +
 	"\bbackfill\x18' \x01(\x04R\bbackfill\x12\x1a\n" +
 	"\bparallel\x18( \x01(\rR\bparallel\x12\x18\n" +
 	"\abooking\x18) \x01(\tR\abooking\x12\x16\n" +
@@ -20479,7 +22068,12 @@ const file_orrery_proto_rawDesc = "" +
 	"underQuota\x12 \n" +
 	"\varchive_row\x18\xaa\x01 \x01(\x04R\n" +
 	"archiveRow\x12\x15\n" +
-	"\x05aside\x18\x96\x01 \x01(\bR\x05aside\x1aM\n" +
+	"\x05aside\x18\x96\x01 \x01(\bR\x05aside\x120\n" +
+	"\bprogress\x18\xdc\x01 \x01(\v2\x13.orrery.v1.ProgressR\bprogress\x12\x19\n" +
+	"\aproblem\x18\xdd\x01 \x01(\tR\aproblem\x12&\n" +
+	"\x05rerun\x18\xde\x01 \x03(\v2\x0f.orrery.v1.ItemR\x05rerun\x12\x15\n" +
+	"\x05total\x18\xdf\x01 \x01(\rR\x05total\x12\x1a\n" +
+	"\bby_index\x18\xe0\x01 \x01(\bR\abyIndex\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -20488,13 +22082,36 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
 	"\x12SealedResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"s\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"0\n" +
+	"\x04Item\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"\xd8\x03\n" +
+	"\bProgress\x12\x14\n" +
+	"\x05slots\x18\x01 \x01(\rR\x05slots\x12\x18\n" +
+	"\awaiting\x18\x02 \x01(\rR\awaiting\x12\x10\n" +
+	"\x03due\x18\x03 \x01(\rR\x03due\x12\x18\n" +
+	"\arunning\x18\x04 \x01(\rR\arunning\x12\x18\n" +
+	"\abackoff\x18\x05 \x01(\rR\abackoff\x12\x1c\n" +
+	"\tsucceeded\x18\x06 \x01(\rR\tsucceeded\x12\x16\n" +
+	"\x06failed\x18\a \x01(\rR\x06failed\x12\x1c\n" +
+	"\tcancelled\x18\b \x01(\rR\tcancelled\x12\x1c\n" +
+	"\tunstarted\x18\t \x01(\rR\tunstarted\x12\x18\n" +
+	"\astarted\x18\n" +
+	" \x01(\rR\astarted\x12\x1a\n" +
+	"\borphaned\x18\v \x01(\rR\borphaned\x12\x12\n" +
+	"\x04next\x18\f \x01(\rR\x04next\x12\x1a\n" +
+	"\bparallel\x18\r \x01(\rR\bparallel\x12\x14\n" +
+	"\x05items\x18\x0e \x01(\bR\x05items\x12\x18\n" +
+	"\astopped\x18\x0f \x01(\bR\astopped\x12\x12\n" +
+	"\x04held\x18\x10 \x01(\tR\x04held\x12\x17\n" +
+	"\aheld_by\x18\x11 \x01(\tR\x06heldBy\x12!\n" +
+	"\fresult_bytes\x18\x12 \x01(\x04R\vresultBytes\"s\n" +
 	"\x05Watch\x12\x15\n" +
 	"\x06set_ns\x18\x01 \x01(\x03R\x05setNs\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x15\n" +
 	"\x06for_ns\x18\x03 \x01(\x03R\x05forNs\x12\x14\n" +
 	"\x05usual\x18\x04 \x01(\bR\x05usual\x12\x12\n" +
-	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xed\x02\n" +
+	"\x04slow\x18\x05 \x01(\bR\x04slow\"\x94\x03\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x18\n" +
@@ -20505,10 +22122,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\bleft_out\x18\a \x03(\tR\aleftOut\x12\x16\n" +
 	"\x06stdout\x18Z \x01(\fR\x06stdout\x12\x10\n" +
 	"\x03cut\x18[ \x01(\bR\x03cut\x12)\n" +
-	"\x06sealed\x18\\ \x01(\v2\x11.orrery.v1.ValuesR\x06sealed\x1a:\n" +
+	"\x06sealed\x18\\ \x01(\v2\x11.orrery.v1.ValuesR\x06sealed\x12%\n" +
+	"\x0eitems_left_out\x18\xdc\x01 \x01(\rR\fitemsLeftOut\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x86\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xce\x03\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -20523,7 +22141,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\fbackoff_term\x18\n" +
 	" \x01(\x04R\vbackoffTerm\x12\x1a\n" +
 	"\borphaned\x18P \x01(\bR\borphaned\x12)\n" +
-	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\"\xf8\x01\n" +
+	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\x12$\n" +
+	"\x04item\x18\xdc\x01 \x01(\v2\x0f.orrery.v1.ItemR\x04item\x12 \n" +
+	"\vresults_cut\x18\xdd\x01 \x01(\bR\n" +
+	"resultsCut\"\x97\x02\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -20534,7 +22155,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\aoutcome\x18\x06 \x01(\rR\aoutcome\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12)\n" +
 	"\x06result\x18\b \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x12\n" +
-	"\x04late\x18\t \x01(\bR\x04late\"\xf4\x01\n" +
+	"\x04late\x18\t \x01(\bR\x04late\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xf4\x01\n" +
 	"\tOutboxRow\x12&\n" +
 	"\x03key\x18\x01 \x01(\v2\x14.orrery.v1.OutboxKeyR\x03key\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12+\n" +
@@ -20592,7 +22214,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x15\n" +
 	"\x06set_ns\x18\x04 \x01(\x03R\x05setNs\x12)\n" +
 	"\x06author\x18\x05 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x14\n" +
-	"\x05scope\x18\x06 \x01(\tR\x05scope\"\xb9\x02\n" +
+	"\x05scope\x18\x06 \x01(\tR\x05scope\"\xc2\x03\n" +
 	"\vTokenRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x12\n" +
@@ -20608,7 +22230,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\aused_ns\x18\n" +
 	" \x01(\x03R\x06usedNs\x12)\n" +
 	"\x06author\x18\v \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x18\n" +
-	"\aaliases\x18x \x03(\tR\aaliases\"\xad\x03\n" +
+	"\aaliases\x18x \x03(\tR\aaliases\x12\x17\n" +
+	"\x06worker\x18\x84\x02 \x01(\bR\x06worker\x125\n" +
+	"\x04tags\x18\x85\x02 \x03(\v2 .orrery.v1.TokenRecord.TagsEntryR\x04tags\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xad\x03\n" +
 	"\aBooking\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x14\n" +
@@ -20668,7 +22295,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x02 \x03(\fR\x06values\"?\n" +
 	"\x0fSnapshotTrailer\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\xea\x05\n" +
+	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\x9e\x06\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x12\n" +
@@ -20700,7 +22327,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04date\x18\x1e \x01(\x05R\x04date\x12\x1a\n" +
 	"\bbackfill\x18\x1f \x01(\x04R\bbackfill\x12\x18\n" +
 	"\arepairs\x18% \x01(\x04R\arepairs\x12\x14\n" +
-	"\x05scope\x18( \x01(\tR\x05scope\"\xd5\x01\n" +
+	"\x05scope\x18( \x01(\tR\x05scope\x12\x13\n" +
+	"\x04call\x18\xfa\x01 \x01(\bR\x04call\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xd5\x01\n" +
 	"\bEnvelope\x12\x1f\n" +
 	"\vfrom_member\x18\x01 \x01(\tR\n" +
 	"fromMember\x12)\n" +
@@ -20710,7 +22339,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\xbd\a\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\xc8\b\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -20739,7 +22368,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0eaccepts_offers\x18P \x01(\bR\racceptsOffers\x12\x18\n" +
 	"\alineage\x18Q \x03(\x04R\alineage\x12\x12\n" +
 	"\x04lags\x18R \x01(\bR\x04lags\x12\"\n" +
-	"\rround_trip_ns\x18S \x01(\x03R\vroundTripNs\x1a<\n" +
+	"\rround_trip_ns\x18S \x01(\x03R\vroundTripNs\x12&\n" +
+	"\x0eprepares_calls\x18\xfa\x01 \x01(\bR\rpreparesCalls\x12 \n" +
+	"\vdense_calls\x18\xfb\x01 \x01(\bR\n" +
+	"denseCalls\x12 \n" +
+	"\vknows_items\x18\xdc\x01 \x01(\bR\n" +
+	"knowsItems\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a@\n" +
@@ -20762,10 +22397,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\atime_ns\x18\t \x01(\x03R\x06timeNs\x12\x1b\n" +
 	"\tclock_set\x18\n" +
 	" \x01(\x04R\bclockSet\x12\x16\n" +
-	"\x06scoped\x18\x0f \x01(\bR\x06scoped\"R\n" +
+	"\x06scoped\x18\x0f \x01(\bR\x06scoped\"q\n" +
 	"\aWatches\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\x04R\x04hash\x123\n" +
-	"\awatches\x18\x02 \x03(\v2\x19.orrery.v1.WatchedTriggerR\awatches\"a\n" +
+	"\awatches\x18\x02 \x03(\v2\x19.orrery.v1.WatchedTriggerR\awatches\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"a\n" +
 	"\aAskHash\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05round\x18\x02 \x01(\x04R\x05round\x12\x14\n" +
@@ -20814,12 +22450,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\rOfferAttempts\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x17\n" +
-	"\asent_ns\x18\x03 \x01(\x03R\x06sentNs\"n\n" +
+	"\asent_ns\x18\x03 \x01(\x03R\x06sentNs\"\x8d\x01\n" +
 	"\rOfferAccepted\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x17\n" +
-	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\"\xa0\t\n" +
+	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xed\t\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -20851,7 +22488,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x12\x16\n" +
 	"\x06legacy\x18_ \x01(\bR\x06legacy\x120\n" +
 	"\thand_over\x18Z \x01(\v2\x13.orrery.v1.HandOverR\bhandOver\x12(\n" +
-	"\x0farchives_output\x18\xbe\x01 \x01(\bR\x0earchivesOutput\x1aA\n" +
+	"\x0farchives_output\x18\xbe\x01 \x01(\bR\x0earchivesOutput\x12\x15\n" +
+	"\x05index\x18\xdc\x01 \x01(\rR\x05index\x12\x15\n" +
+	"\x05total\x18\xdd\x01 \x01(\rR\x05total\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x1aA\n" +
 	"\x13ExecutorConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
@@ -20860,25 +22500,41 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x14.orrery.v1.ProcessorR\x05value:\x028\x01\x1a:\n" +
 	"\fSecretsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xb2\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x9f\x01\n" +
+	"\vExpectCalls\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
+	"\asession\x18\x02 \x01(\x04R\asession\x12\x13\n" +
+	"\x05in_ns\x18\x03 \x01(\x03R\x04inNs\x12.\n" +
+	"\x05calls\x18\x04 \x03(\v2\x18.orrery.v1.ExpectedCallsR\x05calls\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xf8\x01\n" +
+	"\rExpectedCalls\x12\x1a\n" +
+	"\bexecutor\x18\x01 \x01(\tR\bexecutor\x12?\n" +
+	"\aoptions\x18\x02 \x03(\v2%.orrery.v1.ExpectedCalls.OptionsEntryR\aoptions\x128\n" +
+	"\vconfinement\x18\x03 \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x12\x14\n" +
+	"\x05count\x18\x04 \x01(\rR\x05count\x1a:\n" +
+	"\fOptionsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb2\x01\n" +
 	"\vConfinement\x12\x14\n" +
 	"\x05scope\x18\x01 \x01(\tR\x05scope\x12=\n" +
 	"\amembers\x18\x02 \x03(\v2#.orrery.v1.Confinement.MembersEntryR\amembers\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x1a:\n" +
 	"\fMembersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8f\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xae\x01\n" +
 	"\x0eAttemptStarted\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12 \n" +
-	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\"\xa7\x01\n" +
+	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xc6\x01\n" +
 	"\x0eAttemptRefused\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x8e\x01\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\x8e\x01\n" +
 	"\rCancelAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x16\n" +
@@ -20887,25 +22543,27 @@ const file_orrery_proto_rawDesc = "" +
 	"\rUpdateAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12 \n" +
-	"\vrestartable\x18\x03 \x01(\bR\vrestartable\"\xa3\x01\n" +
+	"\vrestartable\x18\x03 \x01(\bR\vrestartable\"\xc2\x01\n" +
 	"\vAttemptDone\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
 	"\aattempt\x18\x03 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12)\n" +
-	"\x06result\x18\x04 \x01(\v2\x11.orrery.v1.ResultR\x06result\"&\n" +
+	"\x06result\x18\x04 \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x1d\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"&\n" +
 	"\x0eAttemptDoneAck\x12\x14\n" +
-	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\xb4\x01\n" +
+	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\xd3\x01\n" +
 	"\rClientRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12,\n" +
 	"\arequest\x18\x04 \x01(\v2\x12.orrery.v1.RequestR\arequest\x12\x14\n" +
 	"\x05actor\x18\x05 \x01(\tR\x05actor\x12\x15\n" +
-	"\x06age_ns\x18\x06 \x01(\x03R\x05ageNs\"p\n" +
+	"\x06age_ns\x18\x06 \x01(\x03R\x05ageNs\x12\x1d\n" +
+	"\twithdraws\x18\xc8\x01 \x01(\x04R\twithdraws\"p\n" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x81\x19\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xc2\x1a\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -20977,7 +22635,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\vset_archive\x18\xaa\x01 \x01(\v2\x15.orrery.v1.SetArchiveH\x00R\n" +
 	"setArchive\x12?\n" +
 	"\rflush_archive\x18\xab\x01 \x01(\v2\x17.orrery.v1.FlushArchiveH\x00R\fflushArchive\x12P\n" +
-	"\x11list_archive_rows\x18\xac\x01 \x01(\v2!.orrery.v1.ListArchiveRowsRequestH\x00R\x0flistArchiveRowsB\x06\n" +
+	"\x11list_archive_rows\x18\xac\x01 \x01(\v2!.orrery.v1.ListArchiveRowsRequestH\x00R\x0flistArchiveRows\x12<\n" +
+	"\tschedules\x18\xc8\x01 \x01(\v2\x1b.orrery.v1.SchedulesRequestH\x00R\tschedules\x12<\n" +
+	"\fwrite_worker\x18\x84\x02 \x01(\v2\x16.orrery.v1.WriteWorkerH\x00R\vwriteWorker\x12C\n" +
+	"\flist_workers\x18\x85\x02 \x01(\v2\x1d.orrery.v1.ListWorkersRequestH\x00R\vlistWorkersB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -20988,10 +22649,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xbe\x02\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xe2\x02\n" +
 	"\fTrialRequest\x12E\n" +
 	"\n" +
-	"jobs_added\x18n \x03(\v2&.orrery.v1.TrialRequest.JobsAddedEntryR\tjobsAdded\x12\x1e\n" +
+	"jobs_added\x18n \x03(\v2&.orrery.v1.TrialRequest.JobsAddedEntryR\tjobsAdded\x12\"\n" +
+	"\fjobs_created\x18\xd2\x01 \x01(\x03R\vjobsCreated\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12&\n" +
@@ -21109,7 +22771,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04days\x18\x01 \x01(\rR\x04days\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x02 \x01(\bR\n" +
-	"consistent\"\xc1\x05\n" +
+	"consistent\"\xeb\x05\n" +
 	"\x0fListJobsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -21134,13 +22796,40 @@ const file_orrery_proto_rawDesc = "" +
 	"\bexecutor\x18\x10 \x01(\tR\bexecutor\x12\x18\n" +
 	"\arunning\x18\x11 \x01(\bR\arunning\x12 \n" +
 	"\vdescription\x18_ \x01(\tR\vdescription\x12\x1c\n" +
-	"\tattention\x18\x13 \x03(\tR\tattention\x1a;\n" +
+	"\tattention\x18\x13 \x03(\tR\tattention\x12(\n" +
+	"\x04part\x18\xc8\x01 \x01(\v2\x13.orrery.v1.ListPartR\x04part\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"]\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"i\n" +
+	"\bListPart\x12\x1c\n" +
+	"\tfollowing\x18\x01 \x01(\x04R\tfollowing\x12-\n" +
+	"\x05after\x18\x02 \x01(\v2\x17.orrery.v1.ListPositionR\x05after\x12\x10\n" +
+	"\x03ids\x18\x03 \x03(\x04R\x03ids\"I\n" +
+	"\bListRest\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\x04R\x03ids\x12+\n" +
+	"\x04last\x18\x02 \x01(\v2\x17.orrery.v1.ListPositionR\x04last\"^\n" +
+	"\fListPosition\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x03R\x06number\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x12\n" +
+	"\x04then\x18\x03 \x01(\tR\x04then\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\x04R\x02id\"\xa2\x01\n" +
+	"\x10SchedulesRequest\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\tR\x03job\x12\x16\n" +
+	"\x06search\x18\x03 \x01(\tR\x06search\x12\x16\n" +
+	"\x06masked\x18\x04 \x01(\bR\x06masked\x12\x16\n" +
+	"\x06except\x18\x05 \x01(\tR\x06except\x12\x14\n" +
+	"\x05names\x18\x06 \x01(\rR\x05names\"\x7f\n" +
+	"\rScheduleGroup\x12.\n" +
+	"\aexample\x18\x01 \x01(\v2\x14.orrery.v1.JobRecordR\aexample\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x12\n" +
+	"\x04jobs\x18\x03 \x01(\x04R\x04jobs\x12\x14\n" +
+	"\x05names\x18\x04 \x03(\tR\x05names\"]\n" +
 	"\x0fListRunsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -21163,7 +22852,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"notable_ns\x18\x01 \x01(\x03R\tnotableNs\x12\x17\n" +
 	"\aruns_ns\x18\x02 \x01(\x03R\x06runsNs\x12\x19\n" +
-	"\bskips_ns\x18\x03 \x01(\x03R\askipsNs\"\xa9\x04\n" +
+	"\bskips_ns\x18\x03 \x01(\x03R\askipsNs\"\xd3\x04\n" +
 	"\x15ListExecutionsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -21189,7 +22878,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04date\x18\x96\x01 \x01(\x05R\x04date\x12\x19\n" +
 	"\abooking\x18\x97\x01 \x01(\tR\abooking\x12\x0f\n" +
 	"\x02by\x18\x98\x01 \x01(\tR\x02by\x12#\n" +
-	"\fcompleteness\x18\x99\x01 \x01(\bR\fcompleteness\"b\n" +
+	"\fcompleteness\x18\x99\x01 \x01(\bR\fcompleteness\x12(\n" +
+	"\x04part\x18\xc8\x01 \x01(\v2\x13.orrery.v1.ListPartR\x04part\"b\n" +
 	"\x12ListSecretsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -21203,7 +22893,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06former\x18\x04 \x01(\bR\x06former\x12\x14\n" +
-	"\x05after\x18\x05 \x01(\tR\x05after\"\xd1\x02\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\"\xe6\x02\n" +
 	"\vBookRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x10\n" +
@@ -21217,7 +22907,8 @@ const file_orrery_proto_rawDesc = "" +
 	"needs_room\x18\t \x01(\bR\tneedsRoom\x12\x1b\n" +
 	"\tother_key\x18P \x01(\tR\botherKey\x12\x1b\n" +
 	"\tonly_asks\x18Q \x01(\bR\bonlyAsks\x12#\n" +
-	"\x04body\x18Z \x01(\v2\x0f.orrery.v1.BodyR\x04body\"\xf4\x01\n" +
+	"\x04body\x18Z \x01(\v2\x0f.orrery.v1.BodyR\x04body\x12\x13\n" +
+	"\x04size\x18\x84\x02 \x01(\x03R\x04size\"\xf4\x01\n" +
 	"\vPingRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tuuid_hash\x18\x02 \x01(\tR\buuidHash\x12\x16\n" +
@@ -21263,7 +22954,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xec\v\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\x83\r\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -21300,13 +22991,16 @@ const file_orrery_proto_rawDesc = "" +
 	"objections\x18\x82\x01 \x03(\v2\x14.orrery.v1.ObjectionR\n" +
 	"objections\x121\n" +
 	"\adropped\x18Z \x03(\v2\x17.orrery.v1.DroppedWriteR\adropped\x12.\n" +
-	"\bconcerns\x18[ \x03(\v2\x12.orrery.v1.ConcernR\bconcerns\x12'\n" +
+	"\bconcerns\x18[ \x03(\v2\x12.orrery.v1.ConcernR\bconcerns\x12(\n" +
+	"\x04rest\x18\xc8\x01 \x01(\v2\x13.orrery.v1.ListRestR\x04rest\x127\n" +
+	"\tschedules\x18\xc9\x01 \x03(\v2\x18.orrery.v1.ScheduleGroupR\tschedules\x12'\n" +
 	"\x06quotas\x18n \x03(\v2\x0f.orrery.v1.FillR\x06quotas\x12#\n" +
 	"\x04full\x18o \x03(\v2\x0f.orrery.v1.FillR\x04full\x122\n" +
 	"\aarchive\x18\xaa\x01 \x01(\v2\x17.orrery.v1.ArchiveStateR\aarchive\x129\n" +
 	"\farchive_rows\x18\xab\x01 \x03(\v2\x15.orrery.v1.ArchiveRowR\varchiveRows\x12+\n" +
 	"\x11complete_since_ns\x18\x96\x01 \x01(\x03R\x0fcompleteSinceNs\x12&\n" +
-	"\x0elast_execution\x18\xbe\x01 \x01(\x04R\rlastExecution\"\x9e\x01\n" +
+	"\x0elast_execution\x18\xbe\x01 \x01(\x04R\rlastExecution\x122\n" +
+	"\aworkers\x18\x84\x02 \x03(\v2\x17.orrery.v1.WorkerRecordR\aworkers\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
@@ -21473,7 +23167,37 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06former\x18\x04 \x03(\v2\x14.orrery.v1.JobRecordR\x06former\"b\n" +
 	"\fNotedAttempt\x12'\n" +
 	"\x03run\x18\x01 \x01(\v2\x15.orrery.v1.RunAttemptR\x03run\x12)\n" +
-	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06resultB3Z1github.com/orrery-scheduler/orrery/proto/orrerypbb\x06proto3"
+	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06result\"\xd6\x02\n" +
+	"\fWorkerRecord\x12\x1c\n" +
+	"\tadmission\x18\x01 \x01(\x04R\tadmission\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
+	"\bkey_hash\x18\x03 \x01(\fR\akeyHash\x12\x14\n" +
+	"\x05scope\x18\x04 \x01(\tR\x05scope\x125\n" +
+	"\x04tags\x18\x05 \x03(\v2!.orrery.v1.WorkerRecord.TagsEntryR\x04tags\x12\x14\n" +
+	"\x05token\x18\x06 \x01(\x04R\x05token\x12\x1d\n" +
+	"\n" +
+	"token_name\x18\a \x01(\tR\ttokenName\x12\x1f\n" +
+	"\vadmitted_ns\x18\b \x01(\x03R\n" +
+	"admittedNs\x12\x1d\n" +
+	"\n" +
+	"removed_ns\x18\t \x01(\x03R\tremovedNs\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"a\n" +
+	"\vWriteWorker\x12.\n" +
+	"\x05admit\x18\x01 \x01(\v2\x16.orrery.v1.AdmitWorkerH\x00R\x05admit\x12\x18\n" +
+	"\x06remove\x18\x02 \x01(\tH\x00R\x06removeB\b\n" +
+	"\x06change\"[\n" +
+	"\vAdmitWorker\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
+	"\bkey_hash\x18\x02 \x01(\fR\akeyHash\x12\x1d\n" +
+	"\n" +
+	"name_taken\x18\x03 \x01(\bR\tnameTaken\"H\n" +
+	"\x12ListWorkersRequest\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04nameB3Z1github.com/orrery-scheduler/orrery/proto/orrerypbb\x06proto3"
 
 var (
 	file_orrery_proto_rawDescOnce sync.Once
@@ -21487,592 +23211,636 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 238)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 257)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
-	(*Param)(nil),                  // 1: orrery.v1.Param
-	(*JobTrigger)(nil),             // 2: orrery.v1.JobTrigger
-	(*Values)(nil),                 // 3: orrery.v1.Values
-	(*Value)(nil),                  // 4: orrery.v1.Value
-	(*Days)(nil),                   // 5: orrery.v1.Days
-	(*Retry)(nil),                  // 6: orrery.v1.Retry
-	(*Need)(nil),                   // 7: orrery.v1.Need
-	(*Notify)(nil),                 // 8: orrery.v1.Notify
-	(*Webhook)(nil),                // 9: orrery.v1.Webhook
-	(*Processor)(nil),              // 10: orrery.v1.Processor
-	(*Named)(nil),                  // 11: orrery.v1.Named
-	(*Scope)(nil),                  // 12: orrery.v1.Scope
-	(*Grant)(nil),                  // 13: orrery.v1.Grant
-	(*Pause)(nil),                  // 14: orrery.v1.Pause
-	(*ClusterConfig)(nil),          // 15: orrery.v1.ClusterConfig
-	(*Decision)(nil),               // 16: orrery.v1.Decision
-	(*FireTime)(nil),               // 17: orrery.v1.FireTime
-	(*Result)(nil),                 // 18: orrery.v1.Result
-	(*HandOver)(nil),               // 19: orrery.v1.HandOver
-	(*Handed)(nil),                 // 20: orrery.v1.Handed
-	(*AttemptRef)(nil),             // 21: orrery.v1.AttemptRef
-	(*Entry)(nil),                  // 22: orrery.v1.Entry
-	(*Ticket)(nil),                 // 23: orrery.v1.Ticket
-	(*Command)(nil),                // 24: orrery.v1.Command
-	(*Author)(nil),                 // 25: orrery.v1.Author
-	(*JobBase)(nil),                // 26: orrery.v1.JobBase
-	(*PutJob)(nil),                 // 27: orrery.v1.PutJob
-	(*WriteNamed)(nil),             // 28: orrery.v1.WriteNamed
-	(*WriteJobs)(nil),              // 29: orrery.v1.WriteJobs
-	(*Tally)(nil),                  // 30: orrery.v1.Tally
-	(*DeleteJob)(nil),              // 31: orrery.v1.DeleteJob
-	(*SetEnabled)(nil),             // 32: orrery.v1.SetEnabled
-	(*Fire)(nil),                   // 33: orrery.v1.Fire
-	(*FireItem)(nil),               // 34: orrery.v1.FireItem
-	(*Place)(nil),                  // 35: orrery.v1.Place
-	(*Trigger)(nil),                // 36: orrery.v1.Trigger
-	(*Boot)(nil),                   // 37: orrery.v1.Boot
-	(*Manual)(nil),                 // 38: orrery.v1.Manual
-	(*Backfill)(nil),               // 39: orrery.v1.Backfill
-	(*StartBackfill)(nil),          // 40: orrery.v1.StartBackfill
-	(*CancelBackfill)(nil),         // 41: orrery.v1.CancelBackfill
-	(*Repair)(nil),                 // 42: orrery.v1.Repair
-	(*CheckFinish)(nil),            // 43: orrery.v1.CheckFinish
-	(*Book)(nil),                   // 44: orrery.v1.Book
-	(*Ping)(nil),                   // 45: orrery.v1.Ping
-	(*CancelBooking)(nil),          // 46: orrery.v1.CancelBooking
-	(*OutboxKey)(nil),              // 47: orrery.v1.OutboxKey
-	(*Assign)(nil),                 // 48: orrery.v1.Assign
-	(*AssignItem)(nil),             // 49: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),         // 50: orrery.v1.SlotAssignment
-	(*Finish)(nil),                 // 51: orrery.v1.Finish
-	(*FinishItem)(nil),             // 52: orrery.v1.FinishItem
-	(*Lost)(nil),                   // 53: orrery.v1.Lost
-	(*LostItem)(nil),               // 54: orrery.v1.LostItem
-	(*MarkOrphan)(nil),             // 55: orrery.v1.MarkOrphan
-	(*RerunEarly)(nil),             // 56: orrery.v1.RerunEarly
-	(*Acknowledge)(nil),            // 57: orrery.v1.Acknowledge
-	(*Acknowledgement)(nil),        // 58: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),       // 59: orrery.v1.AttentionRequest
-	(*Concern)(nil),                // 60: orrery.v1.Concern
-	(*Holds)(nil),                  // 61: orrery.v1.Holds
-	(*Hold)(nil),                   // 62: orrery.v1.Hold
-	(*Release)(nil),                // 63: orrery.v1.Release
-	(*Cancel)(nil),                 // 64: orrery.v1.Cancel
-	(*Forget)(nil),                 // 65: orrery.v1.Forget
-	(*ExpiredJob)(nil),             // 66: orrery.v1.ExpiredJob
-	(*Slow)(nil),                   // 67: orrery.v1.Slow
-	(*SetClusterConfig)(nil),       // 68: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),              // 69: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),           // 70: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),           // 71: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),           // 72: orrery.v1.ClearHistory
-	(*PutSecret)(nil),              // 73: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),           // 74: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),             // 75: orrery.v1.WriteToken
-	(*Note)(nil),                   // 76: orrery.v1.Note
-	(*MoveDue)(nil),                // 77: orrery.v1.MoveDue
-	(*MovedDue)(nil),               // 78: orrery.v1.MovedDue
-	(*SetClock)(nil),               // 79: orrery.v1.SetClock
-	(*Drained)(nil),                // 80: orrery.v1.Drained
-	(*Answer)(nil),                 // 81: orrery.v1.Answer
-	(*StateMeta)(nil),              // 82: orrery.v1.StateMeta
-	(*JobRecord)(nil),              // 83: orrery.v1.JobRecord
-	(*JobState)(nil),               // 84: orrery.v1.JobState
-	(*FormerName)(nil),             // 85: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 86: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 87: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 88: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 89: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 90: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 91: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 92: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 93: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                  // 94: orrery.v1.Watch
-	(*Parent)(nil),                 // 95: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 96: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 97: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 98: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 99: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),          // 100: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 101: orrery.v1.Notification
-	(*DayCount)(nil),               // 102: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 103: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 104: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 105: orrery.v1.Booking
-	(*Body)(nil),                   // 106: orrery.v1.Body
-	(*NamedRecord)(nil),            // 107: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 108: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 109: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 110: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 111: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 112: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 113: orrery.v1.Event
-	(*Envelope)(nil),               // 114: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 115: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 116: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 117: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 118: orrery.v1.Watches
-	(*AskHash)(nil),                // 119: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 120: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 121: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 122: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 123: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 124: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 125: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),          // 126: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 127: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 128: orrery.v1.RunAttempt
-	(*Confinement)(nil),            // 129: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 130: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 131: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 132: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 133: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 134: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 135: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 136: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 137: orrery.v1.ClientReply
-	(*Request)(nil),                // 138: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 139: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 140: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 141: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 142: orrery.v1.Objection
-	(*Detach)(nil),                 // 143: orrery.v1.Detach
-	(*RenameJob)(nil),              // 144: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 145: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 146: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 147: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 148: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 149: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 150: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 151: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 152: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 153: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 154: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 155: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 156: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 157: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 158: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 159: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 160: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 161: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 162: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 163: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),        // 164: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 165: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 166: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 167: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 168: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 169: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 170: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 171: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 172: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 173: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 174: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 175: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 176: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 177: orrery.v1.Response
-	(*JobRuns)(nil),                // 178: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 179: orrery.v1.Streak
-	(*Run)(nil),                    // 180: orrery.v1.Run
-	(*Count)(nil),                  // 181: orrery.v1.Count
-	(*ReadyJob)(nil),               // 182: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 183: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 184: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 185: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 186: orrery.v1.ResourceUser
-	(*ArchiveLocation)(nil),        // 187: orrery.v1.ArchiveLocation
-	(*ArchiveState)(nil),           // 188: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 189: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 190: orrery.v1.ArchiveRow
-	(*ArchiveGap)(nil),             // 191: orrery.v1.ArchiveGap
-	(*ArchiveFile)(nil),            // 192: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 193: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 194: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 195: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 196: orrery.v1.Seal
-	(*Archived)(nil),               // 197: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 198: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 199: orrery.v1.NamedView
-	(*JobView)(nil),                // 200: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 201: orrery.v1.NotedAttempt
-	nil,                            // 202: orrery.v1.Job.TagsEntry
-	nil,                            // 203: orrery.v1.Job.MetadataEntry
-	nil,                            // 204: orrery.v1.Job.LabelsEntry
-	nil,                            // 205: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 206: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 207: orrery.v1.Job.ParamsEntry
-	nil,                            // 208: orrery.v1.Job.UsesEntry
-	nil,                            // 209: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 210: orrery.v1.Values.PlainEntry
-	nil,                            // 211: orrery.v1.Values.SealedEntry
-	nil,                            // 212: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 213: orrery.v1.Processor.ConfigEntry
-	nil,                            // 214: orrery.v1.Scope.MembersEntry
-	nil,                            // 215: orrery.v1.Scope.QuotasEntry
-	nil,                            // 216: orrery.v1.Pause.MembersEntry
-	nil,                            // 217: orrery.v1.Result.ResultsEntry
-	nil,                            // 218: orrery.v1.Handed.SealedEntry
-	nil,                            // 219: orrery.v1.Repair.ResultsEntry
-	nil,                            // 220: orrery.v1.Repair.SealedEntry
-	nil,                            // 221: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 222: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 223: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 224: orrery.v1.Parent.ResultsEntry
-	nil,                            // 225: orrery.v1.Notification.SecretsEntry
-	nil,                            // 226: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 227: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 228: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 229: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 230: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 231: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 232: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 233: orrery.v1.Confinement.MembersEntry
-	nil,                            // 234: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 235: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 236: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 237: orrery.v1.ListJobsRequest.LabelsEntry
+	(*Each)(nil),                   // 1: orrery.v1.Each
+	(*Param)(nil),                  // 2: orrery.v1.Param
+	(*JobTrigger)(nil),             // 3: orrery.v1.JobTrigger
+	(*Values)(nil),                 // 4: orrery.v1.Values
+	(*Value)(nil),                  // 5: orrery.v1.Value
+	(*Days)(nil),                   // 6: orrery.v1.Days
+	(*Retry)(nil),                  // 7: orrery.v1.Retry
+	(*Need)(nil),                   // 8: orrery.v1.Need
+	(*Notify)(nil),                 // 9: orrery.v1.Notify
+	(*Webhook)(nil),                // 10: orrery.v1.Webhook
+	(*Processor)(nil),              // 11: orrery.v1.Processor
+	(*Named)(nil),                  // 12: orrery.v1.Named
+	(*Scope)(nil),                  // 13: orrery.v1.Scope
+	(*Grant)(nil),                  // 14: orrery.v1.Grant
+	(*Pause)(nil),                  // 15: orrery.v1.Pause
+	(*ClusterConfig)(nil),          // 16: orrery.v1.ClusterConfig
+	(*Decision)(nil),               // 17: orrery.v1.Decision
+	(*FireTime)(nil),               // 18: orrery.v1.FireTime
+	(*Result)(nil),                 // 19: orrery.v1.Result
+	(*HandOver)(nil),               // 20: orrery.v1.HandOver
+	(*Handed)(nil),                 // 21: orrery.v1.Handed
+	(*AttemptRef)(nil),             // 22: orrery.v1.AttemptRef
+	(*Entry)(nil),                  // 23: orrery.v1.Entry
+	(*Ticket)(nil),                 // 24: orrery.v1.Ticket
+	(*Command)(nil),                // 25: orrery.v1.Command
+	(*Author)(nil),                 // 26: orrery.v1.Author
+	(*JobBase)(nil),                // 27: orrery.v1.JobBase
+	(*PutJob)(nil),                 // 28: orrery.v1.PutJob
+	(*WriteNamed)(nil),             // 29: orrery.v1.WriteNamed
+	(*WriteJobs)(nil),              // 30: orrery.v1.WriteJobs
+	(*Tally)(nil),                  // 31: orrery.v1.Tally
+	(*DeleteJob)(nil),              // 32: orrery.v1.DeleteJob
+	(*SetEnabled)(nil),             // 33: orrery.v1.SetEnabled
+	(*Fire)(nil),                   // 34: orrery.v1.Fire
+	(*FireItem)(nil),               // 35: orrery.v1.FireItem
+	(*Place)(nil),                  // 36: orrery.v1.Place
+	(*Trigger)(nil),                // 37: orrery.v1.Trigger
+	(*Boot)(nil),                   // 38: orrery.v1.Boot
+	(*Manual)(nil),                 // 39: orrery.v1.Manual
+	(*Backfill)(nil),               // 40: orrery.v1.Backfill
+	(*StartBackfill)(nil),          // 41: orrery.v1.StartBackfill
+	(*CancelBackfill)(nil),         // 42: orrery.v1.CancelBackfill
+	(*Repair)(nil),                 // 43: orrery.v1.Repair
+	(*CheckFinish)(nil),            // 44: orrery.v1.CheckFinish
+	(*Book)(nil),                   // 45: orrery.v1.Book
+	(*Ping)(nil),                   // 46: orrery.v1.Ping
+	(*CancelBooking)(nil),          // 47: orrery.v1.CancelBooking
+	(*OutboxKey)(nil),              // 48: orrery.v1.OutboxKey
+	(*Assign)(nil),                 // 49: orrery.v1.Assign
+	(*AssignItem)(nil),             // 50: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),         // 51: orrery.v1.SlotAssignment
+	(*Finish)(nil),                 // 52: orrery.v1.Finish
+	(*FinishItem)(nil),             // 53: orrery.v1.FinishItem
+	(*Lost)(nil),                   // 54: orrery.v1.Lost
+	(*LostItem)(nil),               // 55: orrery.v1.LostItem
+	(*MarkOrphan)(nil),             // 56: orrery.v1.MarkOrphan
+	(*RerunEarly)(nil),             // 57: orrery.v1.RerunEarly
+	(*Acknowledge)(nil),            // 58: orrery.v1.Acknowledge
+	(*Acknowledgement)(nil),        // 59: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 60: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 61: orrery.v1.Concern
+	(*Holds)(nil),                  // 62: orrery.v1.Holds
+	(*Hold)(nil),                   // 63: orrery.v1.Hold
+	(*Release)(nil),                // 64: orrery.v1.Release
+	(*Cancel)(nil),                 // 65: orrery.v1.Cancel
+	(*Forget)(nil),                 // 66: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 67: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 68: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 69: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),              // 70: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 71: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 72: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 73: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 74: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 75: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 76: orrery.v1.WriteToken
+	(*Note)(nil),                   // 77: orrery.v1.Note
+	(*MoveDue)(nil),                // 78: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 79: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 80: orrery.v1.SetClock
+	(*Drained)(nil),                // 81: orrery.v1.Drained
+	(*Answer)(nil),                 // 82: orrery.v1.Answer
+	(*StateMeta)(nil),              // 83: orrery.v1.StateMeta
+	(*JobRecord)(nil),              // 84: orrery.v1.JobRecord
+	(*JobState)(nil),               // 85: orrery.v1.JobState
+	(*UsualItems)(nil),             // 86: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 87: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 88: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 89: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 90: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 91: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 92: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 93: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 94: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 95: orrery.v1.ExecutionRecord
+	(*Item)(nil),                   // 96: orrery.v1.Item
+	(*Progress)(nil),               // 97: orrery.v1.Progress
+	(*Watch)(nil),                  // 98: orrery.v1.Watch
+	(*Parent)(nil),                 // 99: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 100: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 101: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 102: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 103: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),          // 104: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 105: orrery.v1.Notification
+	(*DayCount)(nil),               // 106: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 107: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 108: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 109: orrery.v1.Booking
+	(*Body)(nil),                   // 110: orrery.v1.Body
+	(*NamedRecord)(nil),            // 111: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 112: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 113: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 114: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 115: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 116: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 117: orrery.v1.Event
+	(*Envelope)(nil),               // 118: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 119: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 120: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 121: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 122: orrery.v1.Watches
+	(*AskHash)(nil),                // 123: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 124: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 125: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 126: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 127: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 128: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 129: orrery.v1.AskLeader
+	(*OfferAttempts)(nil),          // 130: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 131: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 132: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 133: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 134: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 135: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 136: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 137: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 138: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 139: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 140: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 141: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 142: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 143: orrery.v1.ClientReply
+	(*Request)(nil),                // 144: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 145: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 146: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 147: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 148: orrery.v1.Objection
+	(*Detach)(nil),                 // 149: orrery.v1.Detach
+	(*RenameJob)(nil),              // 150: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 151: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 152: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 153: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 154: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 155: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 156: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 157: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 158: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 159: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 160: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 161: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 162: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 163: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 164: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 165: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 166: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 167: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 168: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 169: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 170: orrery.v1.ListPart
+	(*ListRest)(nil),               // 171: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 172: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 173: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 174: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 175: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 176: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 177: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 178: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 179: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 180: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 181: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 182: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 183: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 184: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 185: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 186: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 187: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 188: orrery.v1.Response
+	(*JobRuns)(nil),                // 189: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 190: orrery.v1.Streak
+	(*Run)(nil),                    // 191: orrery.v1.Run
+	(*Count)(nil),                  // 192: orrery.v1.Count
+	(*ReadyJob)(nil),               // 193: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 194: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 195: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 196: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 197: orrery.v1.ResourceUser
+	(*ArchiveLocation)(nil),        // 198: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 199: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 200: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 201: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 202: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 203: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 204: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 205: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 206: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 207: orrery.v1.Seal
+	(*Archived)(nil),               // 208: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 209: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 210: orrery.v1.NamedView
+	(*JobView)(nil),                // 211: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 212: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 213: orrery.v1.WorkerRecord
+	(*WriteWorker)(nil),            // 214: orrery.v1.WriteWorker
+	(*AdmitWorker)(nil),            // 215: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 216: orrery.v1.ListWorkersRequest
+	nil,                            // 217: orrery.v1.Job.TagsEntry
+	nil,                            // 218: orrery.v1.Job.MetadataEntry
+	nil,                            // 219: orrery.v1.Job.LabelsEntry
+	nil,                            // 220: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 221: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 222: orrery.v1.Job.ParamsEntry
+	nil,                            // 223: orrery.v1.Job.UsesEntry
+	nil,                            // 224: orrery.v1.Each.ParamsEntry
+	nil,                            // 225: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 226: orrery.v1.Values.PlainEntry
+	nil,                            // 227: orrery.v1.Values.SealedEntry
+	nil,                            // 228: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 229: orrery.v1.Processor.ConfigEntry
+	nil,                            // 230: orrery.v1.Scope.MembersEntry
+	nil,                            // 231: orrery.v1.Scope.QuotasEntry
+	nil,                            // 232: orrery.v1.Pause.MembersEntry
+	nil,                            // 233: orrery.v1.Result.ResultsEntry
+	nil,                            // 234: orrery.v1.Handed.SealedEntry
+	nil,                            // 235: orrery.v1.Repair.ResultsEntry
+	nil,                            // 236: orrery.v1.Repair.SealedEntry
+	nil,                            // 237: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 238: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 239: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 240: orrery.v1.Parent.ResultsEntry
+	nil,                            // 241: orrery.v1.Notification.SecretsEntry
+	nil,                            // 242: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 243: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 244: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 245: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 246: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 247: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 248: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 249: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 250: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 251: orrery.v1.Confinement.MembersEntry
+	nil,                            // 252: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 253: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 254: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 255: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 256: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	202, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	203, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	204, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
-	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
-	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	205, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	206, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
-	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
-	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
-	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	207, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
-	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	208, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	209, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	210, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	211, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
-	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
-	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	212, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	213, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
-	14,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
-	12,  // 21: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	214, // 22: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
-	13,  // 23: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	146, // 24: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	215, // 25: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
-	5,   // 26: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	216, // 27: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
-	17,  // 28: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	217, // 29: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
-	20,  // 30: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	218, // 31: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
-	23,  // 32: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
-	24,  // 33: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
-	25,  // 34: orrery.v1.Command.author:type_name -> orrery.v1.Author
-	27,  // 35: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
-	31,  // 36: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
-	32,  // 37: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
-	33,  // 38: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
-	36,  // 39: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	48,  // 40: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	51,  // 41: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	53,  // 42: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	64,  // 43: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	65,  // 44: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	68,  // 45: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	69,  // 46: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	70,  // 47: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	80,  // 48: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	72,  // 49: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	73,  // 50: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	74,  // 51: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	76,  // 52: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	77,  // 53: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	67,  // 54: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
-	29,  // 55: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	79,  // 56: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
-	28,  // 57: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
-	40,  // 58: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
-	41,  // 59: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	43,  // 60: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
-	44,  // 61: orrery.v1.Command.book:type_name -> orrery.v1.Book
-	46,  // 62: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
-	42,  // 63: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	75,  // 64: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
-	45,  // 65: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	143, // 66: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	144, // 67: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
-	55,  // 68: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
-	56,  // 69: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	61,  // 70: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	63,  // 71: orrery.v1.Command.release:type_name -> orrery.v1.Release
-	57,  // 72: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	193, // 73: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	194, // 74: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	195, // 75: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	196, // 76: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	197, // 77: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	0,   // 78: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	26,  // 79: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	16,  // 80: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	30,  // 81: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	11,  // 82: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	27,  // 83: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	31,  // 84: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	26,  // 85: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	16,  // 86: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	26,  // 87: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	16,  // 88: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	34,  // 89: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	16,  // 90: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	35,  // 91: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	38,  // 92: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	47,  // 93: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	39,  // 94: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	37,  // 95: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	35,  // 96: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	26,  // 97: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	3,   // 98: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	3,   // 99: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	39,  // 100: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	155, // 101: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	219, // 102: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	3,   // 103: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	220, // 104: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	88,  // 105: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	87,  // 106: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	171, // 107: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	26,  // 108: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	172, // 109: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	26,  // 110: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	16,  // 111: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	49,  // 112: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	50,  // 113: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	35,  // 114: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	52,  // 115: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	21,  // 116: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 117: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	54,  // 118: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	21,  // 119: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 120: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	26,  // 121: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	40,  // 122: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	179, // 123: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	88,  // 124: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	58,  // 125: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	62,  // 126: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	66,  // 127: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	15,  // 128: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	71,  // 129: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 130: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	26,  // 131: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	104, // 132: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	78,  // 133: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	15,  // 134: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	188, // 135: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	167, // 136: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	167, // 137: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	0,   // 138: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	25,  // 139: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	122, // 140: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	92,  // 141: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	92,  // 142: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	87,  // 143: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	88,  // 144: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	86,  // 145: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	86,  // 146: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	58,  // 147: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	167, // 148: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	85,  // 149: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	89,  // 150: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	155, // 151: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	91,  // 152: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	41,  // 153: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	25,  // 154: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	95,  // 155: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	96,  // 156: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	94,  // 157: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 158: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 159: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	25,  // 160: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	221, // 161: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	222, // 162: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	19,  // 163: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	223, // 164: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	4,   // 165: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	224, // 166: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	3,   // 167: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	97,  // 168: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	20,  // 169: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	18,  // 170: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	47,  // 171: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	95,  // 172: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 173: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	95,  // 174: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 175: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	81,  // 176: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 177: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	93,  // 178: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	225, // 179: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	88,  // 180: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	25,  // 181: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	25,  // 182: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	3,   // 183: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	25,  // 184: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	106, // 185: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	11,  // 186: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	25,  // 187: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	107, // 188: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	15,  // 189: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	25,  // 190: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	21,  // 191: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	116, // 192: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	226, // 193: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	227, // 194: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	21,  // 195: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	121, // 196: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	2,   // 197: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	228, // 198: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	229, // 199: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	122, // 200: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	129, // 201: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	2,   // 202: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	21,  // 203: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	230, // 204: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	231, // 205: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	95,  // 206: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	232, // 207: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 208: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	129, // 209: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	19,  // 210: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	233, // 211: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	21,  // 212: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 213: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 214: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 215: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 216: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	18,  // 217: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	138, // 218: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	177, // 219: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	25,  // 220: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	149, // 221: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	150, // 222: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	151, // 223: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	152, // 224: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	158, // 225: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	159, // 226: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	68,  // 227: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	160, // 228: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	163, // 229: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	168, // 230: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	176, // 231: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	154, // 232: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	161, // 233: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	153, // 234: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	162, // 235: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	73,  // 236: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	74,  // 237: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	169, // 238: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	76,  // 239: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	175, // 240: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	163, // 241: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	164, // 242: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	165, // 243: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	166, // 244: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	147, // 245: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	148, // 246: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	28,  // 247: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	170, // 248: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	152, // 249: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	155, // 250: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	41,  // 251: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	156, // 252: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	157, // 253: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	171, // 254: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	46,  // 255: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	173, // 256: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	174, // 257: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	42,  // 258: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	75,  // 259: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	139, // 260: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	140, // 261: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	141, // 262: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	143, // 263: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	145, // 264: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	172, // 265: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	150, // 266: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	63,  // 267: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	59,  // 268: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	57,  // 269: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	193, // 270: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	194, // 271: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	198, // 272: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	234, // 273: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	11,  // 274: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	29,  // 275: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	26,  // 276: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	16,  // 277: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	235, // 278: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	149, // 279: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	150, // 280: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 281: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	30,  // 282: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 283: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 284: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	236, // 285: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	237, // 286: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	3,   // 287: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	106, // 288: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	81,  // 289: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	200, // 290: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	93,  // 291: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	15,  // 292: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	102, // 293: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	183, // 294: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	109, // 295: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	178, // 296: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	181, // 297: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	199, // 298: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	90,  // 299: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	88,  // 300: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	105, // 301: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	184, // 302: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	4,   // 303: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	104, // 304: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	13,  // 305: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	142, // 306: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	71,  // 307: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	60,  // 308: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	185, // 309: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	185, // 310: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	188, // 311: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	190, // 312: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	180, // 313: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	179, // 314: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	182, // 315: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	25,  // 316: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	186, // 317: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	186, // 318: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	187, // 319: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	192, // 320: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	191, // 321: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	189, // 322: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	93,  // 323: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	109, // 324: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	191, // 325: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	187, // 326: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	107, // 327: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	107, // 328: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	83,  // 329: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	84,  // 330: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	83,  // 331: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	128, // 332: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	18,  // 333: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 334: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 335: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 336: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	1,   // 337: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	10,  // 338: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	339, // [339:339] is the sub-list for method output_type
-	339, // [339:339] is the sub-list for method input_type
-	339, // [339:339] is the sub-list for extension type_name
-	339, // [339:339] is the sub-list for extension extendee
-	0,   // [0:339] is the sub-list for field type_name
+	217, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	218, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	219, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	7,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
+	8,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
+	220, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	221, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	9,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
+	6,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
+	8,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
+	222, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	3,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
+	223, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	1,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
+	224, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	225, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	226, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	227, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	10,  // 18: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
+	10,  // 19: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
+	228, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	229, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	15,  // 22: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
+	13,  // 23: orrery.v1.Named.team:type_name -> orrery.v1.Scope
+	230, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	14,  // 25: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
+	152, // 26: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	231, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	6,   // 28: orrery.v1.Pause.days:type_name -> orrery.v1.Days
+	232, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	18,  // 30: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
+	233, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	21,  // 32: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
+	234, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	24,  // 34: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
+	25,  // 35: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
+	26,  // 36: orrery.v1.Command.author:type_name -> orrery.v1.Author
+	28,  // 37: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
+	32,  // 38: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
+	33,  // 39: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
+	34,  // 40: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
+	37,  // 41: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
+	49,  // 42: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	52,  // 43: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	54,  // 44: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	65,  // 45: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	66,  // 46: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	69,  // 47: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	70,  // 48: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	71,  // 49: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	81,  // 50: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	73,  // 51: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	74,  // 52: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	75,  // 53: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	77,  // 54: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	78,  // 55: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	68,  // 56: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	30,  // 57: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
+	80,  // 58: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	29,  // 59: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
+	41,  // 60: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
+	42,  // 61: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	44,  // 62: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
+	45,  // 63: orrery.v1.Command.book:type_name -> orrery.v1.Book
+	47,  // 64: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
+	43,  // 65: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
+	76,  // 66: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	46,  // 67: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
+	149, // 68: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	150, // 69: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	56,  // 70: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
+	57,  // 71: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
+	62,  // 72: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	64,  // 73: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	58,  // 74: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
+	204, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	205, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	206, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	207, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	208, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	214, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	0,   // 81: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	27,  // 82: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	17,  // 83: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	31,  // 84: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	12,  // 85: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	28,  // 86: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	32,  // 87: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	27,  // 88: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	17,  // 89: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	27,  // 90: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	17,  // 91: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	35,  // 92: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	17,  // 93: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	36,  // 94: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	39,  // 95: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	48,  // 96: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	40,  // 97: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	38,  // 98: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	36,  // 99: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	27,  // 100: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	4,   // 101: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	4,   // 102: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	40,  // 103: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	161, // 104: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	235, // 105: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	4,   // 106: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	236, // 107: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	90,  // 108: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	89,  // 109: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	182, // 110: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	27,  // 111: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	183, // 112: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	27,  // 113: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	17,  // 114: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	50,  // 115: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	51,  // 116: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	36,  // 117: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	53,  // 118: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	22,  // 119: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 120: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	55,  // 121: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	22,  // 122: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 123: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	27,  // 124: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	41,  // 125: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	190, // 126: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	90,  // 127: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	59,  // 128: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	63,  // 129: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	67,  // 130: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	16,  // 131: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	72,  // 132: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 133: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	27,  // 134: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	108, // 135: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	79,  // 136: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	16,  // 137: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	199, // 138: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	178, // 139: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	178, // 140: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	0,   // 141: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	26,  // 142: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	126, // 143: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	94,  // 144: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	94,  // 145: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	89,  // 146: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	90,  // 147: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	88,  // 148: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	88,  // 149: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	59,  // 150: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	178, // 151: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	87,  // 152: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	86,  // 153: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	91,  // 154: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	161, // 155: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	93,  // 156: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	42,  // 157: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	26,  // 158: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	99,  // 159: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	100, // 160: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	98,  // 161: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	4,   // 162: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	4,   // 163: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	26,  // 164: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	237, // 165: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	238, // 166: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	20,  // 167: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	239, // 168: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	5,   // 169: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	97,  // 170: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	96,  // 171: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	240, // 172: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	4,   // 173: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	101, // 174: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	21,  // 175: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	96,  // 176: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	19,  // 177: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	48,  // 178: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	99,  // 179: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	4,   // 180: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	99,  // 181: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	4,   // 182: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	82,  // 183: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	10,  // 184: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	95,  // 185: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	241, // 186: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	90,  // 187: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	26,  // 188: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	26,  // 189: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	242, // 190: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	4,   // 191: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	26,  // 192: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	110, // 193: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	12,  // 194: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	26,  // 195: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	111, // 196: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	16,  // 197: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	26,  // 198: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	22,  // 199: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	120, // 200: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	243, // 201: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	244, // 202: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	22,  // 203: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	125, // 204: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	3,   // 205: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	245, // 206: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	246, // 207: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	126, // 208: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	135, // 209: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	3,   // 210: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	22,  // 211: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	247, // 212: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	248, // 213: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	99,  // 214: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	249, // 215: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	4,   // 216: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	135, // 217: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	20,  // 218: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	134, // 219: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	250, // 220: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	135, // 221: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	251, // 222: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	22,  // 223: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 224: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 225: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 226: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 227: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 228: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	144, // 229: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	188, // 230: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	26,  // 231: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	155, // 232: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	156, // 233: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	157, // 234: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	158, // 235: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	164, // 236: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	165, // 237: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	69,  // 238: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	166, // 239: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	169, // 240: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	179, // 241: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	187, // 242: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	160, // 243: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	167, // 244: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	159, // 245: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	168, // 246: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	74,  // 247: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	75,  // 248: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	180, // 249: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	77,  // 250: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	186, // 251: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	169, // 252: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	175, // 253: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	176, // 254: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	177, // 255: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	153, // 256: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	154, // 257: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	29,  // 258: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	181, // 259: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	158, // 260: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	161, // 261: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	42,  // 262: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	162, // 263: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	163, // 264: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	182, // 265: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	47,  // 266: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	184, // 267: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	185, // 268: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	43,  // 269: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	76,  // 270: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	145, // 271: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	146, // 272: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	147, // 273: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	149, // 274: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	151, // 275: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	183, // 276: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	156, // 277: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	64,  // 278: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	60,  // 279: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	58,  // 280: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	204, // 281: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	205, // 282: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	209, // 283: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	173, // 284: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	214, // 285: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	216, // 286: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	252, // 287: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	12,  // 288: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	30,  // 289: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	27,  // 290: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	17,  // 291: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	253, // 292: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	155, // 293: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	156, // 294: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 295: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	31,  // 296: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	4,   // 297: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	4,   // 298: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	254, // 299: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	255, // 300: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	170, // 301: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	172, // 302: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	172, // 303: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	84,  // 304: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	170, // 305: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	4,   // 306: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	110, // 307: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	82,  // 308: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	211, // 309: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	95,  // 310: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	16,  // 311: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	106, // 312: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	194, // 313: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	113, // 314: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	189, // 315: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	192, // 316: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	210, // 317: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	92,  // 318: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	90,  // 319: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	109, // 320: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	195, // 321: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	5,   // 322: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	108, // 323: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	14,  // 324: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	148, // 325: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	72,  // 326: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	61,  // 327: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	171, // 328: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	174, // 329: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	196, // 330: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	196, // 331: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	199, // 332: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	201, // 333: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	213, // 334: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	191, // 335: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	190, // 336: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	193, // 337: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	26,  // 338: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	197, // 339: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	197, // 340: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	198, // 341: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	203, // 342: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	202, // 343: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	200, // 344: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	95,  // 345: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	113, // 346: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	202, // 347: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	198, // 348: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	111, // 349: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	111, // 350: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	84,  // 351: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	85,  // 352: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	84,  // 353: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	132, // 354: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	19,  // 355: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	256, // 356: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	215, // 357: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	11,  // 358: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	2,   // 359: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	2,   // 360: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 361: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	2,   // 362: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	11,  // 363: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	364, // [364:364] is the sub-list for method output_type
+	364, // [364:364] is the sub-list for method input_type
+	364, // [364:364] is the sub-list for extension type_name
+	364, // [364:364] is the sub-list for extension extendee
+	0,   // [0:364] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -22080,8 +23848,8 @@ func file_orrery_proto_init() {
 	if File_orrery_proto != nil {
 		return
 	}
-	file_orrery_proto_msgTypes[1].OneofWrappers = []any{}
-	file_orrery_proto_msgTypes[24].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[2].OneofWrappers = []any{}
+	file_orrery_proto_msgTypes[25].OneofWrappers = []any{
 		(*Command_PutJob)(nil),
 		(*Command_DeleteJob)(nil),
 		(*Command_SetEnabled)(nil),
@@ -22125,21 +23893,22 @@ func file_orrery_proto_init() {
 		(*Command_CopyHistory)(nil),
 		(*Command_Seal)(nil),
 		(*Command_Archived)(nil),
+		(*Command_WriteWorker)(nil),
 	}
-	file_orrery_proto_msgTypes[36].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[37].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
 		(*Trigger_Chain)(nil),
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[75].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[76].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[138].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[144].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -22192,16 +23961,23 @@ func file_orrery_proto_init() {
 		(*Request_SetArchive)(nil),
 		(*Request_FlushArchive)(nil),
 		(*Request_ListArchiveRows)(nil),
+		(*Request_Schedules)(nil),
+		(*Request_WriteWorker)(nil),
+		(*Request_ListWorkers)(nil),
 	}
-	file_orrery_proto_msgTypes[172].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[183].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[190].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[201].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
+	}
+	file_orrery_proto_msgTypes[214].OneofWrappers = []any{
+		(*WriteWorker_Admit)(nil),
+		(*WriteWorker_Remove)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -22209,7 +23985,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   238,
+			NumMessages:   257,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -61,7 +61,7 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 	case *orrerypb.Command_Holds:
 		j.ref.Take(reference.Subject{Kind: reference.Hold})
 	case *orrerypb.Command_Release:
-		if r := j.runs[body.Release.GetExecution()]; r != nil && r.Phase <= reference.Held {
+		if r := j.runs[body.Release.GetExecution()]; r != nil && j.ref.Holds(r) {
 			j.ref.Release(r)
 		} else if !j.recall.on {
 			j.breach("execution %d was released, but did not wait", body.Release.GetExecution())
@@ -101,6 +101,9 @@ func (j *judge) decision(c *orrerypb.Command, a *orrerypb.Answer, e *effects) {
 		}
 	case *orrerypb.Command_Finish:
 		for _, item := range body.Finish.GetItems() {
+			if part := j.attempts.parts[item.GetAttempt().GetFence()]; part != nil && item.GetMember() != "" && item.GetMember() != part.Member {
+				continue // a member reports only on its own attempts
+			}
 			if e.take("attempt_ended", withFence(item.GetAttempt().GetFence())) != nil {
 				j.finish(item.GetAttempt().GetFence(), item.GetResult())
 			}
@@ -231,6 +234,8 @@ func (j *judge) assign(item *orrerypb.AssignItem, e *effects) {
 		if r.Phase == reference.Ready {
 			j.ref.Take(reference.Subject{Kind: reference.Miss, Job: r.Job, Run: r})
 		}
+	case r.Phase == reference.Ready && r.LacksItems() && e.ends[j.ids[r]] != nil && e.ends[j.ids[r]].GetReason() != "start_deadline":
+		j.check(j.ref.Assign(r, []string{slots[0].GetPlace().GetMember()}), "%s ended without items", j.name(r))
 	case r.Phase != reference.Started:
 		j.start(r, e)
 	default:
@@ -246,14 +251,18 @@ func (j *judge) assign(item *orrerypb.AssignItem, e *effects) {
 func (j *judge) start(r *reference.Run, e *effects) {
 	var members []string
 	var fences []uint64
-	for {
+	for !r.TakesTurns() || len(fences) < r.StartsWith(len(members)) {
 		event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
-			return e.GetExecution() == j.ids[r] && int(e.GetAttempt().GetSlot()) >= len(members)
+			return e.GetExecution() == j.ids[r] && int(e.GetAttempt().GetSlot()) >= len(fences)
 		})
 		if event == nil {
 			break
 		}
-		members, fences = append(members, event.GetMember()), append(fences, event.GetAttempt().GetFence())
+		if fences = append(fences, event.GetAttempt().GetFence()); r.TakesTurns() {
+			members = e.commit.MembersOf(event)
+		} else {
+			members = append(members, event.GetMember())
+		}
 	}
 	if members == nil {
 		if closed := e.ends[j.ids[r]]; closed.GetReason() == "start_deadline" {
@@ -265,21 +274,26 @@ func (j *judge) start(r *reference.Run, e *effects) {
 	j.spent[r] += j.lateness(step)
 	prompt := j.mustBePrompt(step, members...)
 	j.check(j.ref.Assign(r, members), "%s was given to %v", j.name(r), members)
-	for i, p := range r.Parts {
-		j.expectProcess(p, fences[i], prompt(p.Member))
+	for i := 0; i < len(fences) && j.going(); i++ {
+		j.expectProcess(r.Parts[i], fences[i], prompt(members[i]))
 	}
 }
 
+// givesUp reports whether an assignment says that the member which a part waits for is gone.
+func givesUp(slot *orrerypb.SlotAssignment, p *reference.Part) bool {
+	return slot.GetPlace().GetMember() == "" && p.State == reference.Idle && int(slot.GetN()) == p.N+1
+}
+
+// retry takes the next attempt of a part, which is the first if the part has waited for its turn.
 func (j *judge) retry(p *reference.Part, slot *orrerypb.SlotAssignment, e *effects) {
 	r := p.Run
-	if slot.GetPlace().GetMember() == "" {
-		if p.State == reference.Idle && int(slot.GetN()) == p.N+1 {
-			j.ref.Take(reference.Subject{Kind: reference.Strand, Job: r.Job, Run: r, Part: p})
-		}
-		return
+	if givesUp(slot, p) && r.TakesTurns() {
+		j.check(j.ref.GiveUp(p), "%s was given up on %s", j.name(r), p.Member)
+	} else if givesUp(slot, p) {
+		j.ref.Take(reference.Subject{Kind: reference.Strand, Job: r.Job, Run: r, Part: p})
 	}
 	event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
-		return e.GetExecution() == j.ids[r] && e.GetAttempt().GetSlot() == slot.GetSlot() && e.GetAttempt().GetN() == slot.GetN()
+		return e.GetExecution() == j.ids[r] && e.GetAttempt().GetSlot() == slot.GetSlot() && e.GetAttempt().GetN() == slot.GetN() && e.GetMember() == slot.GetPlace().GetMember()
 	})
 	if event == nil {
 		return
@@ -288,8 +302,8 @@ func (j *judge) retry(p *reference.Part, slot *orrerypb.SlotAssignment, e *effec
 	step := reference.Subject{Kind: reference.Retry, Job: r.Job, Run: r, Part: p}
 	j.spent[r] = j.lateness(step)
 	prompt := j.mustBePrompt(step, event.GetMember())
-	j.check(j.ref.Retry(p, event.GetMember()), "%s was retried on %s", j.name(r), event.GetMember())
-	j.expectProcess(p, event.GetAttempt().GetFence(), prompt(p.Member))
+	j.check(j.ref.Retry(p, event.GetMember()), "%s: attempt %d of part %d was given to %s", j.name(r), slot.GetN(), slot.GetSlot(), event.GetMember())
+	j.expectProcess(p, event.GetAttempt().GetFence(), prompt(event.GetMember()))
 }
 
 // timer takes a step that must have been due.

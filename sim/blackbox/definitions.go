@@ -19,7 +19,7 @@ func word[W ~string](position uint32, words ...W) W { return words[position] }
 var shifts = []scenario.Shift{"", scenario.Previous, scenario.Next}
 
 func (l *ledger) jobOf(w *orrerypb.Job) scenario.Job {
-	retry, notify := w.GetRetry(), w.GetNotify()
+	retry, notify, each := w.GetRetry(), w.GetNotify(), w.GetEach()
 	j := scenario.Job{
 		Name: w.GetName(), Schedule: l.scheduleOf(w), Zone: w.GetTimezone(), Days: daysOf(w.GetDays()), ForDate: word(w.GetForDate(), shifts...),
 		Gap: word(w.GetGap(), "", scenario.GapSkip), Repeat: word(w.GetRepeat(), "", scenario.RepeatLast, scenario.RepeatBoth),
@@ -28,6 +28,9 @@ func (l *ledger) jobOf(w *orrerypb.Job) scenario.Job {
 
 		On: placesOf(w.GetTags()), Everywhere: w.GetTargets() == 1, Scope: w.GetMetadata()["orrery/scope"], Su: w.GetExecutorConfig()["su"],
 		Priority: int(w.GetPriority()), Compat: word(w.GetCompat(), "", scenario.CompatNone, scenario.CompatDkron),
+
+		Each:     scenario.Each{Name: each.GetName(), Items: each.GetList(), From: each.GetFrom(), Shards: int(each.GetShards())},
+		Parallel: scenario.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()}, StopAfter: int(w.GetStopAfter()),
 
 		Overlap:    word(w.GetOverlap(), "", scenario.OverlapSkip, scenario.OverlapQueue, scenario.OverlapReplace),
 		QueueLimit: int(w.GetQueueLimit()), QueueKeep: word(w.GetQueueKeep(), "", scenario.KeepLatest), MaxParallel: int(w.GetMaxParallel()),

@@ -11,6 +11,7 @@ import (
 
 // effects are the events of an entry, as far as the reference has not accounted for them.
 type effects struct {
+	commit *promise.Commit
 	events []*orrerypb.Event
 	births []*orrerypb.Event          // the first event of each new execution
 	ends   map[uint64]*orrerypb.Event // by execution
@@ -19,7 +20,7 @@ type effects struct {
 }
 
 func (j *judge) effectsOf(c *promise.Commit) *effects {
-	e := &effects{ends: map[uint64]*orrerypb.Event{}, runs: len(j.ref.Runs), closed: len(j.ref.Closed)}
+	e := &effects{commit: c, ends: map[uint64]*orrerypb.Event{}, runs: len(j.ref.Runs), closed: len(j.ref.Closed)}
 	created := map[uint64]bool{}
 	for _, event := range c.Events {
 		id := event.GetExecution()

@@ -44,6 +44,9 @@ func memberOf(m promise.Member) *reference.Member {
 	for name, n := range m.Resources {
 		member.Has[name] = int(n)
 	}
+	if m.Remote != nil {
+		member.Token = &reference.Token{Scope: m.Remote.Scope, Tags: m.Remote.Tags}
+	}
 	if m.Slots > 0 {
 		member.Has["slots"] = m.Slots
 	}

@@ -97,12 +97,15 @@ func (t tally) measure(s *scenario.Scenario, h *promise.History, seed uint64) {
 	}
 }
 
-// phaseOf returns the phase of a process. In the second phase, only members of the core owe anything.
+// phaseOf returns the phase of a process. In the second phase, only members of the core owe anything, and only
+// if it still has most servers: a leader outside it may be cut off from one of them.
 func phaseOf(s *scenario.Scenario, h *promise.History, p promise.Process) string {
+	servers := slices.DeleteFunc(slices.Clone(h.Members), func(m promise.Member) bool { return !m.Server || !h.InCore(m.Name) })
 	switch {
 	case !h.Upgrade && !slices.ContainsFunc(h.Faults, func(f promise.Fault) bool { return f.From <= p.Started+stall }):
 		return faultless
-	case p.Started > h.Healed+promise.CalmBound(h.Config, script.JobsOf(s).Params(s, string(scenario.Calm)))+time.Second && h.InCore(p.Member):
+	case p.Started > h.Healed+promise.CalmBound(h.Config, script.JobsOf(s).Params(s, string(scenario.Calm)))+time.Second &&
+		h.InCore(p.Member) && len(servers) > s.Members.Servers/2:
 		return secondPhase
 	}
 	return otherwise

@@ -95,7 +95,7 @@ func (j *judge) checkLaunch(part *reference.Part, p *promise.Process) {
 	if r.Recalled {
 		return
 	}
-	values, err := r.Values()
+	values, err := part.Values()
 	switch {
 	case p.Member != part.Member:
 		j.breach("%s started on %s instead of %s", j.name(r), p.Member, part.Member)
@@ -108,6 +108,8 @@ func (j *judge) checkLaunch(part *reference.Part, p *promise.Process) {
 		j.breach("%s started, but %v", j.name(r), err)
 	case !maps.Equal(p.Params, values):
 		j.breach("%s got the values %v instead of %v", j.name(r), p.Params, values)
+	case p.Total != 0 && (p.Index != part.Index || p.Total != part.Total):
+		j.breach("%s got the index %d of %d instead of %d of %d", j.name(r), p.Index, p.Total, part.Index, part.Total)
 	}
 }
 

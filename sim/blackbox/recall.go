@@ -57,19 +57,20 @@ func (j *judge) recallCommit(c *promise.Commit) bool {
 	}
 	for _, e := range c.Events {
 		j.ref.Now = j.time(e.GetAtNs())
-		j.recallEvent(e)
+		j.recallEvent(c, e)
 	}
 	for _, command := range c.Entry.GetCommands() {
 		for _, item := range command.GetAssign().GetItems() {
 			j.recallUnplaced(item)
 		}
 	}
+	j.ref.RecallTurns()
 	j.ref.Now = j.now - j.clock.behind()
 	j.tryTakeOver()
 	return true
 }
 
-func (j *judge) recallEvent(e *orrerypb.Event) {
+func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 	switch job := j.jobs[e.GetUid()]; e.GetKind() {
 	case "version_raised":
 		j.recall.current = e.GetVersion() >= version
@@ -80,24 +81,31 @@ func (j *judge) recallEvent(e *orrerypb.Event) {
 		j.recall.outbox++
 	case "outbox_settled":
 		j.recall.outbox--
-		j.recallRun(e, reference.Chained)
+		j.recallRun(c, e, reference.Chained)
 	case "job_put", "job_enabled", "job_disabled", "decided", "due_moved", "due_again":
 		j.ref.RecallDue(job, cmp.Or(j.time(e.GetNextNs()), reference.Never))
 	case "execution_created", "skipped":
-		j.recallRun(e, causes[e.GetCause()])
+		j.recallRun(c, e, causes[e.GetCause()])
 	}
 	if r := j.runs[e.GetExecution()]; r != nil && r.Phase != reference.Closed {
-		j.recallChange(r, e)
+		j.recallChange(c, r, e)
 	}
 }
 
-func (j *judge) recallRun(e *orrerypb.Event, cause reference.Cause) {
+func (j *judge) recallRun(c *promise.Commit, e *orrerypb.Event, cause reference.Cause) {
 	r := j.runs[e.GetExecution()]
 	if r == nil {
-		r = j.ref.RecallRun(reference.Memory{
+		m := reference.Memory{
 			Job: j.jobs[e.GetUid()], Cause: cause, Due: j.time(e.GetDueNs()), Through: j.time(e.GetSkippedToNs()), Booking: e.GetName(),
 			Parent: j.runs[e.GetParent()], Repairs: j.runs[e.GetRepairs()],
-		})
+		}
+		if i := slices.IndexFunc(c.Answers, func(a *orrerypb.Answer) bool { return a.GetExecution() == e.GetExecution() }); i >= 0 {
+			request := c.Entry.GetCommands()[i]
+			if m.Done, m.Values = request.GetRepair().GetDone(), request.GetTrigger().GetManual().GetValues().GetPlain(); m.Done {
+				m.Values = request.GetRepair().GetResults()
+			}
+		}
+		r = j.ref.RecallRun(m)
 		j.runs[e.GetExecution()], j.ids[r], j.recall.ever = r, e.GetExecution(), true
 	}
 	if e.GetKind() == "execution_created" {
@@ -105,8 +113,11 @@ func (j *judge) recallRun(e *orrerypb.Event, cause reference.Cause) {
 	}
 }
 
-func (j *judge) recallChange(r *reference.Run, e *orrerypb.Event) {
+func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Event) {
 	attempt := e.GetAttempt()
+	if attempt != nil && r.Parts == nil && r.TakesTurns() {
+		j.ref.RecallParts(r, c.MembersOf(e))
+	}
 	switch part := j.attempts.parts[attempt.GetFence()]; e.GetKind() {
 	case "waiting":
 		j.ref.RecallPhase(r, reference.Waiting)
@@ -126,7 +137,7 @@ func (j *judge) recallChange(r *reference.Run, e *orrerypb.Event) {
 		j.expectProcess(j.ref.RecallAttempt(r, int(attempt.GetSlot()), int(attempt.GetN()), e.GetMember()), attempt.GetFence(), false)
 	case "attempt_ended", "attempt_lost":
 		if j.end(attempt.GetFence()) != nil {
-			j.ref.RecallAttemptEnd(part, outcomes[e.GetOutcome()], e.GetReason())
+			j.ref.RecallAttemptEnd(part, outcomes[e.GetOutcome()], resultOf(c, e))
 		}
 	case "attempt_withdrawn":
 		if j.end(attempt.GetFence()) != nil {
@@ -153,8 +164,21 @@ func (j *judge) recallUnplaced(item *orrerypb.AssignItem) {
 		j.ref.RecallUnplaced(r, nil)
 	}
 	for _, slot := range item.GetSlots() {
-		if slot.GetPlace().GetMember() == "" && int(slot.GetSlot()) < len(r.Parts) {
-			j.ref.RecallUnplaced(r, r.Parts[slot.GetSlot()])
+		if i := int(slot.GetSlot()); i < len(r.Parts) && givesUp(slot, r.Parts[i]) {
+			j.ref.RecallUnplaced(r, r.Parts[i])
 		}
 	}
+}
+
+// resultOf returns how the attempt of an event has ended.
+func resultOf(c *promise.Commit, e *orrerypb.Event) reference.Result {
+	for _, command := range c.Entry.GetCommands() {
+		for _, item := range command.GetFinish().GetItems() {
+			own := item.GetMember() == "" || item.GetMember() == e.GetMember() && item.GetAdmission() == e.GetAdmission()
+			if w := item.GetResult(); own && item.GetAttempt().GetFence() == e.GetAttempt().GetFence() && e.GetKind() == "attempt_ended" {
+				return reference.Result{Reason: e.GetReason(), Exit: int(w.GetExitCode()), Results: w.GetResults()}
+			}
+		}
+	}
+	return reference.Result{Reason: e.GetReason()}
 }

@@ -210,7 +210,7 @@ func (j *judge) overdueAt(st reference.Step) time.Duration {
 		limit += 2*j.history.Config.LostAfter + 10*time.Second
 	case st.Kind == reference.Kill && !j.deaf[st.Job.Name]:
 		due = max(st.At, j.seen[st.Subject].since)
-	case st.Kind == reference.Launch && slices.ContainsFunc(st.Run.Parts, func(p *reference.Part) bool { return p.Member == j.periods[0].changing }):
+	case st.Kind == reference.Launch && !st.Run.Def.Each.Given() && slices.ContainsFunc(st.Run.Parts, func(p *reference.Part) bool { return p.Member == j.periods[0].changing }):
 		limit += offerBudget
 	case st.Kind == reference.Start, st.Kind == reference.Launch:
 		limit -= j.spent[st.Run]
@@ -229,6 +229,8 @@ func (j *judge) lateness(of reference.Subject) time.Duration {
 // subject names what a step is about.
 func (j *judge) subject(of reference.Subject) string {
 	switch {
+	case of.Part != nil && of.Run.Def.Each.Given():
+		return fmt.Sprintf("%s, item %d", j.name(of.Run), of.Part.Index)
 	case of.Part != nil:
 		return fmt.Sprintf("%s on %s", j.name(of.Run), of.Part.Member)
 	case of.Run != nil:

@@ -50,7 +50,7 @@ type Supervisor struct {
 	processes map[orrery.Fence]*Process
 	until     time.Duration // end of the lease, by Boot; 0 if there is none yet
 	agents    []uint64      // incarnations since the machine started
-	answers   []any         // messages on their way to the agent, in order
+	answers   []answer      // messages on their way to the agent, in order
 	stopSend  func()        // cancels the delivery of the first answer
 	drag      float64       // slowdown factor for processes; 0 means 1
 }
@@ -263,17 +263,25 @@ func (s *Supervisor) answer(p *Process) {
 	}
 }
 
+// answer is a message on its way to the agent.
+type answer struct {
+	msg  any
+	sent time.Duration // by Boot
+}
+
 // send sends msg to the agent, after earlier messages.
 func (s *Supervisor) send(msg any) {
-	s.answers = append(s.answers, msg)
+	s.answers = append(s.answers, answer{msg, s.host.Boot()})
 	if len(s.answers) == 1 {
 		s.sendNext()
 	}
 }
 
+// sendNext delivers the first answer. The stalls of those before it do not add up: a healthy machine would seem faulty.
 func (s *Supervisor) sendNext() {
-	s.stopSend = s.host.After(s.draw(answerLatency), func() {
-		msg := s.answers[0]
+	left := max(s.answers[0].sent+answerLatency.slow.Hi-s.host.Boot(), answerLatency.usual.Hi)
+	s.stopSend = s.host.After(min(s.draw(answerLatency), left), func() {
+		msg := s.answers[0].msg
 		s.answers = s.answers[1:]
 		if len(s.answers) > 0 {
 			s.sendNext()

@@ -199,7 +199,7 @@ func (w *timekeeping) checkSources(j *job, blocked spans) {
 			}
 		}
 		first := j.selectsSince(func(t orrery.Trigger) bool { return t.Options["topic"] == trigger.Options["topic"] })
-		watched, reachable := slices.ContainsFunc(w.Members, watches), trigger.Options["brokerAddress"] == Broker
+		watched, reachable := slices.ContainsFunc(w.trusted(), watches), trigger.Options["brokerAddress"] == Broker
 		for _, m := range w.Messages {
 			if m.Topic != trigger.Options["topic"] {
 				continue

@@ -18,6 +18,7 @@ type bound struct {
 
 // load is the load of a run, on which the bounds depend.
 type load struct {
+	items          int // of executions that were open at once
 	members        int
 	jobs           int // maximum
 	open           int // open executions, maximum
@@ -46,8 +47,10 @@ var bounds = map[string]bound{
 		"each frame in transit is a timer, and each execution and each request of the last minute has some; stopped timers stay until their time",
 	},
 	"state rows": {
-		func(l load) int { return 100 + 8*l.jobs + 24*l.open + 5*l.history + 2*l.requests + 4*l.notifications },
-		"a handful of rows for each job, open execution, closed execution, answer and notification",
+		func(l load) int {
+			return 100 + 8*l.jobs + 24*l.open + 2*l.items + 5*l.history + 2*l.requests + 4*l.notifications
+		},
+		"a handful of rows for each job, open execution and its items, closed execution, answer and notification",
 	},
 	"log entries": {
 		func(load) int { return 4 * snapshotEvery },
@@ -125,7 +128,7 @@ type loads struct {
 
 func newLoads(h *History) *loads {
 	led := h.ledger()
-	l := &loads{h: h, load: load{members: len(h.Members), jobs: led.mostJobs, open: led.mostOpen, held: h.longestClog()}}
+	l := &loads{h: h, load: load{members: len(h.Members), jobs: led.mostJobs, open: led.mostOpen, items: led.mostItems(), held: h.longestClog()}}
 	closed, notable := map[*job]int{}, map[*job]int{}
 	for _, x := range led.executions {
 		if x.closed.happened() {

@@ -17,12 +17,18 @@ func chainOnce(t *checker) {
 	for _, d := range w.required {
 		w.checkRequired(d)
 	}
+	for _, x := range t.ledger().executions {
+		if x.cause == orrery.CauseChain && !w.decided[x] && t.Opening == nil && t.covers(x.job.name) {
+			t.violation(x.created.at, "execution %d of %s was created at %s to run after others, but none had ended", x.id, x.job.name, moment(x.created.at))
+		}
+	}
 }
 
 func walkChains(t *checker) *chainWalk {
 	w := &chainWalk{
 		checker:       t,
 		parents:       map[*execution][]*execution{},
+		decided:       map[*execution]bool{},
 		current:       map[orrery.UID]*version{},
 		trees:         map[orrery.ExecutionID]*tree{},
 		requiredByKey: map[chainKey]*requiredDecision{},
@@ -54,6 +60,7 @@ type chainWalk struct {
 	requiredByKey map[chainKey]*requiredDecision
 	required      []*requiredDecision
 	parents       map[*execution][]*execution // of each child
+	decided       map[*execution]bool         // the children that a decision has created, required or not
 }
 
 // tree has the executions that follow from a root execution.
@@ -192,6 +199,7 @@ func (w *chainWalk) require(tr *tree, child *version, parent orrery.ExecutionID,
 func (w *chainWalk) chained(s *chainDecision, p point) {
 	x := s.child
 	d := w.requiredByKey[s.key]
+	w.decided[x] = true
 	switch {
 	case d == nil:
 		if w.covers(x.job.name) {

@@ -84,7 +84,7 @@ type timekeeping struct {
 // mostlyWrong returns the times at which wrong clocks may have misled a leader. While a new secret spreads, a majority
 // of the servers may be the only members that can communicate.
 func (h *History) mostlyWrong() spans {
-	wrong := h.mostlyWrongAmong(h.Members)
+	wrong := h.mostlyWrongAmong(h.trusted())
 	if slices.ContainsFunc(h.Faults, func(f Fault) bool { return f.Verb == "rekey" }) {
 		servers := slices.DeleteFunc(slices.Clone(h.Members), func(m Member) bool { return !m.Server })
 		wrong = join(append(wrong, h.mostlyWrongAmong(servers)...))
@@ -175,7 +175,7 @@ func (h *History) apartFromLeader(cut Fault, member string, from, to time.Durati
 // restarts returns the faults that restart agents, and when they had hit all members, or the end of the run.
 func (h *History) restarts() (faults []Fault, all time.Duration) {
 	faults = slices.DeleteFunc(slices.Clone(h.Faults), func(f Fault) bool { return !f.Restarts() })
-	for _, m := range h.Members {
+	for _, m := range h.trusted() {
 		i := slices.IndexFunc(faults, func(f Fault) bool { return slices.Contains(f.Members, m.Name) })
 		if i < 0 {
 			return faults, h.End
@@ -197,7 +197,7 @@ func (h *History) servers() (n int) {
 // Misled returns the period in which a lone member may distrust its correct clock; it is empty if there is none. That
 // clock was ahead shortly before a power loss. Afterwards it is behind the log, like one that is not synchronized yet.
 func (h *History) Misled() (from, to time.Duration) {
-	if len(h.Members) > 1 {
+	if len(h.trusted()) > 1 {
 		return 0, 0
 	}
 	for _, f := range h.Faults {

@@ -85,7 +85,11 @@ func (t *checker) checkLate() {
 		}
 		t.checks++
 		limit := x.version.def.StartDeadline
-		if late := p.Started - t.wall(startsFrom(x)); late > limit+t.Config.WithDefaults().MaxClockSkew {
+		started := p.Started
+		if x.fansOut() { // it has begun once it has a member, and later turns have no deadline
+			started = x.firstAssigned().wrote
+		}
+		if late := started - t.wall(startsFrom(x)); late > limit+t.Config.WithDefaults().MaxClockSkew {
 			t.violation(p.Started, "attempt %v of %s started on %s at %s, %v after it was due; its start_deadline is %v",
 				p.Attempt, p.Job, p.Member, moment(p.Started), late, limit)
 		}
@@ -206,7 +210,7 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 		}
 	}
 	t.checks++
-	matches := v.def.Placement(v.config).Matches(m.Tags)
+	matches := v.def.Placement(v.config).Matches(m.Tags) && t.ledger().catalogAt(v.point).names(v, m)
 	late := join(t.pausedBetween(m.coveredBy, from, to)).calm(from, 2*CalmBound(t.Config, Params{}))
 	owed := matches && v.at < from && late < min(to, t.requiredUntil()) && v.def.Overlap == orrery.OverlapAllow && t.InCore(m.Name)
 	switch {

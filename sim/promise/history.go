@@ -61,6 +61,11 @@ type History struct {
 	Archive Archive
 
 	SourceFaults []time.Duration // when a folder or a broker misbehaved, ascending
+
+	// What crossed the links of remote workers. Only the model sees it.
+	Disclosures []Disclosure
+	Lies        []Lie
+	Refusals    []Refusal
 }
 
 // Member is a member as the scenario defined it.
@@ -72,6 +77,7 @@ type Member struct {
 
 	Resources map[string]int64 // that it has besides slots
 	RunAs     string           // its users, comma-separated
+	Remote    *Remote          // nil unless it is a remote worker
 }
 
 // File is a file in a folder that jobs may watch. Writing it again deletes it, and begins a new File.
@@ -105,26 +111,55 @@ type Commit struct {
 	EntryHash uint64 // of its content, as in Logged; 0: unknown
 }
 
+// MembersOf returns the members that the entry chose for the execution of an event, when it gave it its first attempt.
+// Those whose turn comes later have no event yet.
+func (c *Commit) MembersOf(e *orrerypb.Event) (members []string) {
+	for i, command := range c.Entry.GetCommands() {
+		var places []*orrerypb.Place
+		for _, item := range command.GetFire().GetItems() {
+			if item.GetUid() == e.GetUid() && slices.ContainsFunc(item.GetDecision().GetFires(), func(f *orrerypb.FireTime) bool { return f.GetDueNs() == e.GetDueNs() }) {
+				places = item.GetMembers()
+			}
+		}
+		for _, item := range command.GetAssign().GetItems() {
+			if item.GetExecution() == e.GetExecution() && (item.GetJobVersion() == 0 || item.GetJobVersion() == e.GetVersion()) && places == nil {
+				for _, slot := range item.GetSlots() {
+					places = append(places, slot.GetPlace())
+				}
+			}
+		}
+		for _, place := range places {
+			members = append(members, place.GetMember())
+		}
+		if members != nil && effective(c, i) {
+			return members
+		}
+		members = nil
+	}
+	return nil
+}
+
 // Process is one start of a command on a member.
 type Process struct {
-	Member      string
-	Incarnation uint64
-	Attempt     orrery.AttemptID
-	Fence       orrery.Fence
-	Job         string
-	UID         orrery.UID
-	Due         time.Duration        // the due time that it was given; 0: none
-	Parents     []orrery.ExecutionID // likewise
-	Date        orrery.Date          // likewise
-	Params      map[string]string    // likewise
-	Cause       orrery.CauseKind     // likewise
-	User        string               // that it ran as; "": the agent's
-	Exclusive   bool
-	Started     time.Duration
-	Ended       time.Duration // < 0: still running at the end of the run
-	Result      orrery.Result // what the process did, with times by the member's clock
-	PowerLost   bool          // the power failed before its end could be reported
-	Abandoned   time.Duration // when its machine lost the member's name, before its end was acknowledged; 0: never
+	Member       string
+	Incarnation  uint64
+	Attempt      orrery.AttemptID
+	Fence        orrery.Fence
+	Job          string
+	UID          orrery.UID
+	Due          time.Duration        // the due time that it was given; 0: none
+	Parents      []orrery.ExecutionID // likewise
+	Date         orrery.Date          // likewise
+	Params       map[string]string    // likewise
+	Cause        orrery.CauseKind     // likewise
+	Index, Total int                  // likewise: of its item or member; 0 and 0 if that is not known
+	User         string               // that it ran as; "": the agent's
+	Exclusive    bool
+	Started      time.Duration
+	Ended        time.Duration // < 0: still running at the end of the run
+	Result       orrery.Result // what the process did, with times by the member's clock
+	PowerLost    bool          // the power failed before its end could be reported
+	Abandoned    time.Duration // when its machine lost the member's name, before its end was acknowledged; 0: never
 }
 
 // Request is a request of a client, from the first try to the final answer.
@@ -400,8 +435,16 @@ func (h *History) inPause(replica *store.State, member string, wall time.Time) b
 }
 
 // Upgraded returns since when a member has run this release: 0 in a run without upgrades, and the longest duration if
-// it never has.
+// it never has. A remote worker can do so once all servers do.
 func (h *History) Upgraded(member string) (since time.Duration) {
+	if h.member(member).Remote != nil {
+		for _, m := range h.Members {
+			if m.Server {
+				since = max(since, h.Upgraded(m.Name))
+			}
+		}
+		return since
+	}
 	for _, f := range h.Faults {
 		if f.Verb == "upgrade" && f.To >= 0 && slices.Contains(f.Members, member) {
 			return f.To

@@ -260,6 +260,9 @@ func (o *outlook) start(j *job) (start int64, open bool) {
 		if x.date != o.date || !x.openAt(o.known) || x.waitsAt(o.known) {
 			continue
 		}
+		if begun := x.firstAssigned(); x.fansOut() && begun.before(o.known) {
+			return begun.stamp, true
+		}
 		running, next := int64(0), int64(0)
 		for _, a := range x.attempts {
 			retried := slices.ContainsFunc(x.attempts, func(b *attempt) bool { return b.slotBefore() == a && b.assigned.before(o.known) })
@@ -277,27 +280,35 @@ func (o *outlook) start(j *job) (start int64, open bool) {
 	return start, open
 }
 
-// median returns the median run time of a job's successful attempts, or 0 if there are fewer than five.
+// median returns the median run time of a job's successful attempts, or 0 if there are fewer than five. An execution
+// that fans out counts as one attempt, unless it is a repair.
 func (o *outlook) median(j *job) int64 {
-	var ran []*attempt
+	type success struct {
+		ended point
+		took  int64
+	}
+	var ran []success
 	for _, x := range j.executions {
+		if x.fansOut() && x.assigned && x.repairs == nil && x.outcome == orrery.OutcomeSucceeded && x.closed.before(o.known) {
+			ran = append(ran, success{x.closed, x.closed.stamp - x.firstAssigned().stamp})
+		}
 		for _, a := range x.attempts {
-			if a.outcome == orrery.OutcomeSucceeded && a.ended.before(o.known) {
-				ran = append(ran, a)
+			if a.outcome == orrery.OutcomeSucceeded && a.ended.before(o.known) && !x.fansOut() {
+				ran = append(ran, success{a.ended, a.result.GetFinishedNs() - a.result.GetStartedNs()})
 			}
 		}
 	}
 	if len(ran) < 5 {
 		return 0
 	}
-	slices.SortFunc(ran, func(a, b *attempt) int { return a.ended.seq - b.ended.seq })
+	slices.SortFunc(ran, func(a, b success) int { return a.ended.seq - b.ended.seq })
 	off := int64(medianError)
-	if i := slices.IndexFunc(ran, func(a *attempt) bool { return o.raised(version7) < a.ended.at }); i >= 0 && len(ran)-i >= 5 {
+	if i := slices.IndexFunc(ran, func(a success) bool { return o.raised(version7) < a.ended.at }); i >= 0 && len(ran)-i >= 5 {
 		ran, off = ran[max(i, len(ran)-medianOf):], 0
 	}
 	var took []int64
 	for _, a := range ran {
-		took = append(took, a.result.GetFinishedNs()-a.result.GetStartedNs())
+		took = append(took, a.took)
 	}
 	slices.Sort(took)
 	middle := took[(len(took)-1)/2]

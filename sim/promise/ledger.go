@@ -36,6 +36,7 @@ type ledger struct {
 	byID      map[orrery.ExecutionID]*execution
 	byFence   map[orrery.Fence]*attempt         // the first with each fence
 	processes map[orrery.ExecutionID][]*Process // by start
+	parents   map[*execution][]*execution       // see chainParents
 }
 
 // point is a position in the log.
@@ -198,7 +199,7 @@ type execution struct {
 	others        int      // open executions of its job when it was skipped
 	attempts      []*attempt
 	withdrawn     []*attempt             // taken back, as they never started
-	placement     orrery.Placement       // asked for when the first one was assigned
+	placement     orrery.Placement       // asked for when its members were chosen
 	chosen        []string               // the member of the first attempt of each slot, also if that was withdrawn; "": none yet
 	notifications []requiredNotification // required notifications
 	outboxFull    bool                   // the outbox was full, so a notification may be missing
@@ -222,6 +223,7 @@ type attempt struct {
 	fence     orrery.Fence
 	member    string
 	x         *execution
+	version   *version // of x at the assignment; if the attempt is withdrawn, x follows edits again
 	assigned  point
 	reported  point         // the first committed Finish, with or without an effect
 	ended     point         // when its result was recorded, perhaps late

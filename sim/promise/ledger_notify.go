@@ -88,7 +88,7 @@ func (r *reader) endOf(x *execution) orrery.Occasion {
 	switch x.outcome {
 	case orrery.OutcomeFailed, orrery.OutcomeLost:
 		o.News = orrery.NewsFailure
-		if len(x.attempts) == 0 && !x.missed.happened() {
+		if len(x.attempts) == 0 && !x.missed.happened() && x.reason != orrery.ReasonParameters && !(x.fansOut() && (x.assigned || x.pinned)) {
 			o.News |= orrery.NewsMissed
 		}
 		r.trouble(x.job, o.News)

@@ -24,6 +24,7 @@ type reader struct {
 	latest   int64  // of all stamps since the cluster's time was set
 
 	// Of the current commit.
+	commit    *Commit
 	puts      map[jobVersion]*orrerypb.Job
 	configs   []*orrerypb.ClusterConfig
 	named     []namedWrite
@@ -45,7 +46,7 @@ func (r *reader) read(c *Commit) {
 	if !admitted(c) {
 		return
 	}
-	r.at, r.term, r.point.wrote = c.At, c.Term, c.At
+	r.commit, r.at, r.term, r.point.wrote = c, c.At, c.Term, c.At
 	if l := r.wrote[c.Index]; l != nil && l.Term == c.Term {
 		r.point.wrote = min(l.At, c.At)
 	}
@@ -58,7 +59,7 @@ func (r *reader) read(c *Commit) {
 	r.seq++ // for reports that cause no event
 	r.commits = append(r.commits, r.point)
 	for _, item := range r.finishes {
-		if a := r.attempt(wire.ToAttempt(item.GetAttempt())); a != nil && !a.reported.happened() {
+		if a := r.attempt(wire.ToAttempt(item.GetAttempt())); a != nil && !a.reported.happened() && !isForged(item.GetResult()) {
 			a.reported = r.point
 		}
 	}
@@ -537,7 +538,9 @@ func (r *reader) attempted(e *orrerypb.Event) {
 	x := r.execution(e)
 	id, fence := wire.ToAttempt(e.GetAttempt())
 	if e.GetKind() == store.EventAttemptAssigned {
-		r.permit(x)
+		if r.permit(x); !x.assigned && x.fansOut() && !x.hasItems() && !x.pinned {
+			x.chosen = r.commit.MembersOf(e)
+		}
 		r.assigned(&attempt{id: id, fence: fence, member: e.GetMember(), x: x, assigned: r.point})
 		return
 	}
@@ -547,7 +550,7 @@ func (r *reader) attempted(e *orrerypb.Event) {
 	case e.GetKind() == store.EventAttemptWithdrawn:
 		a.withdrawn = r.point
 		a.x.withdrawn = append(a.x.withdrawn, a)
-		if x.attempts = slices.DeleteFunc(x.attempts, func(b *attempt) bool { return b == a }); len(x.attempts) == 0 && len(x.chosen) == 1 {
+		if x.attempts = slices.DeleteFunc(x.attempts, func(b *attempt) bool { return b == a }); len(x.attempts) == 0 && len(x.chosen) == 1 && !x.fansOut() {
 			x.chosen = nil // its members are chosen again
 		}
 	case e.GetKind() == store.EventAttemptLost:
@@ -561,11 +564,11 @@ func (r *reader) attempted(e *orrerypb.Event) {
 }
 
 func (r *reader) assigned(a *attempt) {
+	if a.version = a.x.version; a.version != nil && (!a.x.assigned || a.x.chosen == nil) {
+		a.x.placement = a.version.def.Placement(r.config)
+	}
 	if !a.x.assigned {
 		a.x.assigned = true
-		if a.x.version != nil {
-			a.x.placement = a.x.version.def.Placement(r.config)
-		}
 		r.requireStart(a.x)
 	}
 	for len(a.x.chosen) <= a.id.Slot { // pinned slots begin in any order
@@ -580,12 +583,14 @@ func (r *reader) assigned(a *attempt) {
 	}
 }
 
-// result returns the result in the Finish behind an event.
-func (r *reader) result(ref *orrerypb.AttemptRef) *orrerypb.Result {
+// result returns the result in the Finish behind an event. It is a forged one only if there is no other.
+func (r *reader) result(ref *orrerypb.AttemptRef) (result *orrerypb.Result) {
 	for _, item := range r.finishes {
 		if finishesAttempt(item, ref) {
-			return item.GetResult()
+			if result = item.GetResult(); !isForged(result) {
+				break
+			}
 		}
 	}
-	return nil
+	return result
 }

@@ -58,6 +58,12 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 	if command.GetNote() != nil {
 		return // members record operations themselves before they run
 	}
+	if t.member(command.GetWriteWorker().GetAdmit().GetName()).Remote != nil || command.GetWriteToken().GetUsed() != 0 {
+		return // a remote worker has presented its token
+	}
+	if strings.Contains(command.GetRequestId(), Forged) && !effective(c, n) {
+		return // only Apply can refuse the booking of a liar
+	}
 	if b := command.GetBook().GetRequest(); b.GetSource() != "" && asked[command.GetRequestId()] == nil {
 		if t.checks++; t.Opening == nil && !t.API && !slices.ContainsFunc(t.Files, func(f File) bool { return f.Path == b.GetSource() }) &&
 			!slices.ContainsFunc(t.Messages, func(m Message) bool { return m.Key == b.GetKey() }) {
@@ -160,6 +166,8 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 		return proto.Equal(command.GetCancelBooking(), b.CancelBooking)
 	case *orrerypb.Request_SetArchive:
 		return proto.Equal(command.GetSetArchive(), b.SetArchive)
+	case *orrerypb.Request_WriteWorker:
+		return proto.Equal(command.GetWriteWorker(), b.WriteWorker)
 	case *orrerypb.Request_Release:
 		return proto.Equal(command.GetRelease(), b.Release)
 	case *orrerypb.Request_Repair:
@@ -209,6 +217,7 @@ func (t *checker) checkResultOrigin(c *Commit, item *orrerypb.FinishItem) {
 	id, fence := wire.ToAttempt(item.GetAttempt())
 	a := t.ledger().attempt(id, fence)
 	switch {
+	case isForged(item.GetResult()) && (a == nil || !isForged(a.result)): // only Apply can refuse the result of a liar
 	case a == nil:
 		t.violation(c.At, "index %d, committed at %s, holds a result of attempt %v under fence %d, which was never assigned", c.Index, moment(c.At), id, fence)
 	case a.assigned.at > c.At:

@@ -18,24 +18,24 @@ func parametersPassed(t *checker) {
 	if t.Opening != nil {
 		return // earlier values are not known
 	}
-	var parents map[*execution][]*execution
 	for _, x := range l.executions {
-		if x.version == nil || len(x.version.def.Params) == 0 || len(x.attempts) == 0 || !t.covers(x.job.name) {
+		if x.version == nil || (len(x.version.def.Params) == 0 || len(x.attempts) == 0) && !x.hasItems() || !t.covers(x.job.name) {
 			continue
-		}
-		if parents == nil {
-			parents = walkChains(&checker{History: t.History}).parents
 		}
 		t.checks++
 		missing := slices.ContainsFunc(slices.Collect(maps.Keys(x.original().given)), func(name string) bool { _, declared := x.version.def.Params[name]; return !declared })
 		for name, param := range x.version.def.Params {
-			want, found := l.valueOf(x, parents[x.original()], name, param)
+			want, found := t.valueOf(x, name, param)
 			missing = missing || !found || param.Type != orrery.ParamText || param.Choices != nil // it may not fit
 			for _, p := range l.processes[x.id] {
 				if got, has := p.Params[name]; !param.Secret && !strings.Contains(cmp.Or(param.From, name), "output") && (got != want || !has || !found) {
 					t.violation(p.Started, "attempt %v of %s got %s=%q instead of %q", p.Attempt, p.Job, name, got, want)
 				}
 			}
+		}
+		if x.hasItems() {
+			_, isList := t.itemsOf(x)
+			missing = missing || !isList || x.version.def.Each.Params != nil
 		}
 		if x.reason == orrery.ReasonParameters && !missing && x.source().GetSource() == "" {
 			t.violation(x.closed.at, "execution %d of %s failed at %s for its parameters, although each had a value", x.id, x.job.name, moment(x.closed.at))
@@ -51,13 +51,14 @@ func (x *execution) original() *execution {
 	return x
 }
 
-func (l *ledger) valueOf(x *execution, parents []*execution, name string, param orrery.Param) (value string, found bool) {
+func (t *checker) valueOf(x *execution, name string, param orrery.Param) (value string, found bool) {
+	l, parents := t.ledger(), t.chainParents()[x.original()]
 	if value, found = x.original().given[name]; found {
 		return value, true
 	}
 	for _, need := range x.version.def.Needs {
 		for _, parent := range parents {
-			if value, found = parent.results()[strings.TrimPrefix(cmp.Or(param.From, name), need.Job+".")]; found && parent.job.name == need.Job {
+			if value, found = t.results(parent)[strings.TrimPrefix(cmp.Or(param.From, name), need.Job+".")]; found && parent.job.name == need.Job {
 				return value, true
 			}
 		}
@@ -84,17 +85,25 @@ func (x *execution) lastAttempts() map[int]*attempt {
 	return last
 }
 
-// resultsByMember returns what the last attempts of a closed execution wrote. A repair keeps those of the members that it left out.
-func (x *execution) resultsByMember() map[string]map[string]string {
+// resultsByPart returns what the last attempts of a closed execution wrote, by member or item. A repair keeps those that it left out.
+func (t *checker) resultsByPart(x *execution) map[string]map[string]string {
 	all := map[string]map[string]string{}
-	if x.repairs != nil && (x.marked != nil || x.onSeveral()) {
-		all = x.repairs.resultsByMember()
+	if x.repairs != nil && (x.marked != nil || x.onSeveral() && (x.continues() == nil || x.continues().hasItems() == x.hasItems())) {
+		all = t.resultsByPart(x.repairs)
+	}
+	var items []item
+	if x.hasItems() {
+		items, _ = t.itemsOf(x)
 	}
 	last := x.lastAttempts()
 	for slot := range len(x.chosen) {
 		if a := last[slot]; a != nil {
-			if delete(all, a.member); a.ended.before(x.closed) && len(a.result.GetResults()) > 0 {
-				all[a.member] = a.result.GetResults()
+			key := a.member
+			if slot < len(items) {
+				key = items[slot].key
+			}
+			if delete(all, key); a.ended.before(x.closed) && len(a.result.GetResults()) > 0 {
+				all[key] = a.result.GetResults()
 			}
 		}
 	}
@@ -102,16 +111,17 @@ func (x *execution) resultsByMember() map[string]map[string]string {
 }
 
 func (x *execution) onSeveral() bool {
-	return len(x.chosen) > 1 || x.repairs != nil && x.repairs.onSeveral() || x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
+	lostItems := x.continues() != nil && x.continues().hasItems() && x.marked == nil
+	return x.hasItems() || len(x.chosen) > 1 || x.repairs != nil && !lostItems && x.repairs.onSeveral() || x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
 }
 
-// results returns what a closed execution hands on, by path. Those of several members are objects.
-func (x *execution) results() map[string]string {
+// results returns what a closed execution hands on, by path. Those of several members or items are objects.
+func (t *checker) results(x *execution) map[string]string {
 	all, objects, exit := map[string]string{}, map[string]map[string]string{}, int64(0)
 	if x.version == nil {
 		return all
 	}
-	for member, results := range x.resultsByMember() {
+	for member, results := range t.resultsByPart(x) {
 		for name, value := range results {
 			if all[name] = value; x.onSeveral() {
 				if objects[name] == nil {

@@ -277,7 +277,7 @@ func targetsRespected(t *checker) {
 		}
 	}
 	for _, x := range l.executions {
-		if x.version != nil && len(x.attempts) > 0 && !x.pinned && t.covers(x.job.name) {
+		if x.version != nil && len(x.attempts) > 0 && !x.pinned && !x.hasItems() && t.covers(x.job.name) {
 			t.checks++
 			t.checkCount(x)
 		}
@@ -300,7 +300,7 @@ func (t *checker) checkCount(x *execution) {
 	anyRelease := x.version.def.Params == nil && !confined
 	matching, there := 0, 0
 	for _, m := range t.Members {
-		if where.Matches(m.Tags) && (x.version.def.Uses == nil && len(t.ledger().catalogAt(begun).scopes) == 0 && x.version.def.Scope() == "" || t.suits(m, x.version, begun)) {
+		if where.Matches(m.Tags) && (m.Remote == nil && x.version.def.Uses == nil && len(t.ledger().catalogAt(begun).scopes) == 0 && x.version.def.Scope() == "" || t.suits(m, x.version, begun)) {
 			matching++
 			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at+time.Second) == nil && (anyRelease || t.Upgraded(m.Name) <= t.Healed) {
 				there++

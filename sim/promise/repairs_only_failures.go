@@ -27,7 +27,7 @@ func repairsOnlyFailures(t *checker) {
 			fault = "as done, but ran or did not succeed"
 		case x.reason == orrery.ReasonOverlap || x.reason == orrery.ReasonQueueFull:
 			fault = "but was skipped instead of waiting for its turn"
-		case x.marked == nil && len(old.chosen) > 1:
+		case x.marked == nil && len(old.chosen) > 1 && !old.hasItems() && !x.hasItems(): // eachItemOnce checks items
 			fault = x.memberFault()
 		}
 		if repaired[old] = x; fault != "" {

@@ -58,7 +58,7 @@ func capacityRespected(t *checker) {
 			}
 			for _, o := range running {
 				b := l.assignmentOf(o)
-				if n := b.x.uses(name); n > 0 && ofCluster && !counted[b.x] {
+				if n := b.x.uses(name); n > 0 && ofCluster && (!counted[b.x] || b.x.hasItems()) {
 					used, capacity, counted[b.x] = used+n, max(capacity, l.catalogAt(b.heldSince()).capacities[name]), true
 				} else if !ofCluster && o.Member == p.Member && !t.lostBy(o, p.Started) {
 					used += n
@@ -71,11 +71,11 @@ func capacityRespected(t *checker) {
 	}
 }
 
-// heldSince returns since when the execution of an attempt had held its resources: its parts share them.
+// heldSince returns since when the execution of an attempt had held its resources: its members share them, its items do not.
 func (a *attempt) heldSince() point {
 	since := a.assigned
 	for _, b := range slices.Backward(a.x.attempts) {
-		if b.assigned.before(since) && !b.over().before(since) {
+		if b.assigned.before(since) && !b.over().before(since) && !a.x.hasItems() {
 			since = b.assigned
 		}
 	}

@@ -57,6 +57,16 @@ func (t *checker) checkRetry(x *execution, a *attempt) {
 	}
 }
 
+// givenUp reports whether an attempt was lost because a user cancelled it after another machine had taken its member's name.
+func (t *checker) givenUp(a *attempt) bool {
+	replaced := slices.ContainsFunc(t.Faults, func(f Fault) bool {
+		return f.Verb == Replaced && slices.Contains(f.Members, a.member) && a.assigned.at <= f.From && f.From <= a.lost.at
+	})
+	return replaced && slices.ContainsFunc(t.Requests, func(r Request) bool {
+		return r.Request.GetCancel().GetExecution() == uint64(a.x.id) && r.Sent <= a.lost.at && (r.Answered < 0 || a.lost.at <= r.Answered)
+	})
+}
+
 // checkLostAfter checks that an attempt is not declared lost too early because its member is
 // silent. The member had been heard from shortly before the assignment, so most of the
 // silence must come after it; half of it is allowed for messages in transit.
@@ -65,7 +75,7 @@ func (t *checker) checkLostAfter(x *execution, a *attempt) {
 		return
 	}
 	lostAfter := t.Config.WithDefaults().LostAfter
-	if silence := time.Duration(a.lost.stamp - a.assigned.stamp); silence < lostAfter/2 {
+	if silence := time.Duration(a.lost.stamp - a.assigned.stamp); silence < lostAfter/2 && !t.givenUp(a) {
 		t.violation(a.lost.at, "attempt %v of %s was declared lost at %s because %s was silent, %v after it was assigned; lost_after is %v",
 			a.id, x.job.name, moment(a.lost.at), a.member, silence, lostAfter)
 	}
@@ -143,7 +153,7 @@ func (h *History) raised(version uint64) time.Duration {
 	return forever
 }
 
-// check checks what follows an attempt. The promise timely does that for runs that may wait for resources.
+// check checks what follows an attempt. The promise timely does that for runs that may wait for resources or be held between turns.
 func (w stallCheck) check(x *execution, a *attempt) {
 	over := a.over()
 	if !over.happened() || over.at < w.from || w.next(x, over) {
@@ -158,7 +168,7 @@ func (w stallCheck) check(x *execution, a *attempt) {
 			next = b.assigned
 		}
 	}
-	if next.happened() && next.at <= late || late >= w.requiredUntil() || x.version.def.Uses != nil || !w.tied(x) && !w.free(x, late-within, late) {
+	if next.happened() && next.at <= late || late >= w.requiredUntil() || x.version.def.Uses != nil || x.fansOut() || !w.tied(x) && !w.free(x, late-within, late) {
 		return
 	}
 	if w.tied(x) && slices.ContainsFunc(slices.Concat(x.attempts, x.withdrawn), func(b *attempt) bool {
@@ -207,6 +217,7 @@ func (w stallCheck) free(x *execution, from, to time.Duration) bool {
 	where := x.placement
 	return slices.ContainsFunc(w.Members, func(m Member) bool {
 		hits := w.excusedPeriods(func(f *Fault) bool { return len(f.Members) == 0 || slices.Contains(f.Members, m.Name) })
-		return m.Slots == 0 && where.Matches(m.Tags) && !hits.touch(from, to) && w.pausedBetween(m.coveredBy, from, to) == nil
+		return m.Slots == 0 && where.Matches(m.Tags) && (m.Remote == nil || x.version != nil && w.suits(m, x.version, w.orEnd())) &&
+			!hits.touch(from, to) && w.pausedBetween(m.coveredBy, from, to) == nil
 	})
 }

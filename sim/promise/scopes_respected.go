@@ -12,14 +12,16 @@ import (
 // scopesRespected checks that no attempt is placed on a member that its scope forbids, and that no process runs there, or as
 // another user than the scope's. In a new cluster, no other job runs as a scope's user. It has its own reading of a scope.
 func scopesRespected(t *checker) {
+	t.checkDisclosures()
 	l := t.ledger()
+	confined := len(l.catalogs[len(l.catalogs)-1].scopes) > 0 || len(t.trusted()) < len(t.Members)
 	for _, x := range l.executions {
-		if x.version == nil || len(l.catalogs[len(l.catalogs)-1].scopes) == 0 && x.version.def.Scope() == "" || x.elsewhere() || !t.covers(x.job.name) {
+		if x.version == nil || !confined && x.version.def.Scope() == "" || x.elsewhere() || !t.covers(x.job.name) {
 			continue
 		}
 		for _, a := range slices.Concat(x.attempts, x.withdrawn) {
 			t.checks++
-			if why := l.catalogAt(a.assigned).forbids(x.version, t.member(a.member)); why != "" {
+			if why := l.catalogAt(a.assigned).forbids(cmp.Or(a.version, x.version), t.member(a.member)); why != "" {
 				t.violation(a.assigned.at, "attempt %v of %s was placed on %s at %s, which %s", a.id, x.job.name, a.member, moment(a.assigned.at), why)
 			}
 		}
@@ -56,8 +58,11 @@ func (t *checker) processFault(v *version, p *Process) (why string) {
 	return why
 }
 
-// forbids says why the scope of a job does not admit a member, or returns "".
+// forbids says why a job or its scope does not admit a member, or returns "".
 func (c *catalog) forbids(v *version, m Member) string {
+	if !c.names(v, m) {
+		return "is a remote worker that it does not name"
+	}
 	scope := c.scopes[v.def.Scope()]
 	for key, value := range scope.Members {
 		if m.Tags[key] != value {

@@ -29,6 +29,7 @@ var headlines = []struct {
 	{"one-attempt-at-a-time", attemptsStarted},
 	{"no-overlap", attemptsLimited},
 	{"retries-bounded", retriesMade},
+	{"each-item-once", itemsRun},
 	{"chain-once", childrenDecided},
 	{"result-kept", resultsRecorded},
 	{"acked-is-durable", writesConfirmed},
@@ -189,6 +190,14 @@ func retriesMade(t *checker) string {
 		}
 	}
 	return amount(n, "retry kept to its job's limit and back-off", "retries kept to their job's limit and back-off")
+}
+
+func itemsRun(t *checker) string {
+	n := countOf(t.Processes, func(p *Process) bool {
+		a := t.ledger().assignmentOf(p)
+		return a != nil && a.x.hasItems() && a.outcome == orrery.OutcomeSucceeded && t.covers(p.Job)
+	})
+	return amount(n, "item succeeded only once, with its own value", "items each succeeded only once, with their own value")
 }
 
 func childrenDecided(t *checker) string {

@@ -15,6 +15,7 @@ import (
 func (s *Scenario) Check() error {
 	c := &checker{s: s, jobs: newJobIndex(s)}
 	c.settings()
+	c.remotes()
 	c.tagsAndSlots()
 	c.schedules()
 	c.cycles()
@@ -350,6 +351,7 @@ func (c *checker) faults() {
 	for _, f := range c.s.Faults {
 		c.when(f.Line, f.When)
 		c.cut(f)
+		c.remoteFault(f)
 		for _, t := range slices.Concat(f.Targets, f.Others) {
 			c.target(f, t)
 			if t == It && !hasReferent {

@@ -31,6 +31,7 @@ func drawScenario(t *rapid.T) *Scenario {
 	s.Jobs = rapid.SliceOfNDistinct(rapid.Custom(drawJob), 1, 6, func(j Job) string { return j.Name }).Draw(t, "jobs")
 	drawChains(t, s)
 	s.Definitions = []Definition{drawDefinition(t, KindCalendar), drawDefinition(t, KindPause), drawDefinition(t, KindResource), drawDefinition(t, KindScope)}
+	s.Remotes = []Remote{{Member: s.Members.Names()[s.Members.Servers], Tags: []Place{{Key: "site", Value: "berlin"}}, Scope: drawText(t, s.Definitions[3].Name)}}
 	s.Users = []Users{{Member: "m1", Names: []string{"shop", "admin:admin"}}}
 	s.Clients = drawSome(t, "clients", drawClients)
 	s.Steps = drawSome(t, "steps", func(t *rapid.T) Step { return drawStep(t, s) })
@@ -82,7 +83,7 @@ func drawRange(t *rapid.T, low, high time.Duration) Range {
 }
 
 func drawName(t *rapid.T) string {
-	names := []string{"report", "backup", "a-2", "m1", "for", "on", "and", "every", "firing", "core", "7", "X_y.z", "scheduler", "crush"}
+	names := []string{"report", "backup", "a-2", "m1", "for", "on", "and", "every", "firing", "core", "7", "X_y.z", "scheduler", "crush", "remove", "lie"}
 	return rapid.SampledFrom(names).Draw(t, "name")
 }
 
@@ -127,9 +128,14 @@ func drawJob(t *rapid.T) Job {
 		Params:   []Param{{Name: "from"}, {Name: "n", Default: "1", From: "import.rows"}}[:count("params")%3], Results: drawEntries(t, 0),
 		Uses: drawPairs(t), PauseAfter: count("pause after"), Watches: drawText(t, "/in/*.csv"), Listens: drawText(t, "orders"),
 		Settles: drawOptional(t), Broker: drawText(t, "typo:9092"),
+		Each:     rapid.SampledFrom([]Each{{}, {Shards: 3}, {Name: "in", Items: []string{"a", "b c"}}, {Name: "id", From: "import.ids"}}).Draw(t, "each"),
+		Parallel: rapid.SampledFrom([]Parallel{{}, {N: 2}, {N: 25, Percent: true}}).Draw(t, "parallel"), StopAfter: count("stop after"),
+		Lists: rapid.SampledFrom([]List{{}, {Name: "ids"}, {Name: "ids", Least: 1, Most: 4, Malformed: Always / 10}}).Draw(t, "lists"),
 	}
 	if yes("fails by chance") {
 		j.Fails = chance("fails")
+	} else if yes("fails for items") {
+		j.FailsFor = drawEntries(t, 1)
 	} else {
 		j.FailsFirst = count("fails first")
 	}
@@ -361,7 +367,11 @@ func drawPart(t *rapid.T, s *Scenario, p part, f *Fault) {
 	kind := kindOf(f.Verb)
 	switch p {
 	case someMembers:
-		f.Targets = drawTargets(t, s)
+		if f.Targets = drawTargets(t, s); kind.remote {
+			f.Targets = []Target{ARemote, Target(s.Remotes[0].Member)}
+		}
+	case maybeTopics:
+		f.Topics = rapid.SliceOfNDistinct(rapid.SampledFrom(Topics()), 0, 3, rapid.ID).Draw(t, "topics")
 	case aCut:
 		drawCut(t, s, f)
 	case aWay:

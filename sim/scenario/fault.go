@@ -61,7 +61,8 @@ type Fault struct {
 	Chance  Chance   // for drop, duplicate, corrupt and disk-error: the probability for each frame or sync; for drift: the error of the clock; for slow, in place of Amount: the speed of the machine; for heal core: the share of seeds that heal only a core, 0 for all
 	Amount  Range    // for delay, slow and disk-slow: the added time; for skew and jump: the offset
 	Way     Way      // for skew and jump: ahead or behind; for drift: fast or slow
-	Among   []Verb   // for swarm: the faults to choose from; empty for all but upgrade
+	Among   []Verb   // for swarm: the faults to choose from; empty for all but upgrade and those of remote workers
+	Topics  []Topic  // for lie; empty: the seed chooses some
 	For     Range    // duration; zero: until something ends it
 	Core    bool     // for heal: only a majority is healed, the rest stays broken
 	Line    int
@@ -87,6 +88,7 @@ const (
 	Any      Target = "any"      // a random member
 	AServer  Target = "server"   // a random server
 	AnAgent  Target = "agent"    // a random agent
+	ARemote  Target = "remote"   // a random remote worker
 	Minority Target = "minority" // random servers, fewer than half
 	Majority Target = "majority" // random servers, more than half
 	All      Target = "all"      // every member
@@ -97,7 +99,7 @@ const (
 
 var targets = vocabulary[Target]{
 	kind:  "target",
-	words: []Target{Leader, Follower, Any, AServer, AnAgent, Minority, Majority, All, It, Rest, AnyLink},
+	words: []Target{Leader, Follower, Any, AServer, AnAgent, ARemote, Minority, Majority, All, It, Rest, AnyLink},
 }
 
 // Member returns the number of the member that t names, from 1, or 0 if t is one of the words.
@@ -224,6 +226,10 @@ const (
 	OutOfMemory    Verb = "out-of-memory"   // the kernel kills a job's process, or else the agent
 	Narrow         Verb = "narrow"          // only small frames pass between the two sides
 	Swarm          Verb = "swarm"           // one of a random subset of all faults, with a random strength
+
+	DropLinks Verb = "drop-links" // a NAT forgets the connections of a remote worker, and tells neither end
+	Remove    Verb = "remove"     // an admin removes a remote worker; after "for" an empty machine is admitted under its name
+	Lie       Verb = "lie"        // a remote worker sends well-formed messages that are false
 )
 
 // Way is the direction in which a clock is wrong.
@@ -255,6 +261,7 @@ const (
 	aSpeed                      // 1ms..5ms, or to 1%
 	maybeCore                   // nothing, or core
 	maybeVerbs                  // nothing, or crash, pause
+	maybeTopics                 // nothing, or about results, clocks
 )
 
 // faultKind describes a verb.
@@ -267,6 +274,7 @@ type faultKind struct {
 	lasts     bool            // it takes "for"
 	noise     bool            // it randomly affects frames
 	repairs   bool            // it ends another fault
+	remote    bool            // it hits only remote workers
 }
 
 // Limits of some faults. With larger errors of the clock or a slower agent, a scheduler cannot be expected to work.
@@ -312,6 +320,10 @@ var faultKinds = []faultKind{
 	{verb: OutOfMemory, takes: []part{someMembers}},
 	{verb: Narrow, takes: []part{aCut}, lasts: true},
 
+	{verb: DropLinks, takes: []part{someMembers}, remote: true},
+	{verb: Remove, takes: []part{someMembers}, lasts: true, remote: true},
+	{verb: Lie, takes: []part{someMembers, maybeTopics}, lasts: true, remote: true},
+
 	{verb: Heal, takes: []part{maybeCore}, repairs: true},
 	{verb: Swarm, takes: []part{maybeVerbs}},
 }
@@ -332,8 +344,9 @@ func verbsThat(match func(faultKind) bool) []Verb {
 	return verbs
 }
 
-// FaultVerbs returns the faults that a swarm can choose: all except those that only repair, and swarm itself.
-func FaultVerbs() []Verb { return slices.Clone(swarmVerbs.words) }
+// FaultVerbs returns the faults that a swarm can choose in any cluster: all except those that only repair, those of
+// remote workers, and swarm itself.
+func FaultVerbs() []Verb { return slices.DeleteFunc(slices.Clone(swarmVerbs.words), HitsRemotes) }
 
 // kindOf returns the description of a verb, or the zero value.
 func kindOf(v Verb) faultKind {

@@ -23,6 +23,9 @@ func TestParseFaults(t *testing.T) {
 		"drop 2%":               {Verb: Drop, Chance: 20_000},
 		"duplicate 0.25%":       {Verb: Duplicate, Chance: 2_500},
 		"delay 1ms..80ms":       {Verb: Delay, Amount: Range{time.Millisecond, 80 * time.Millisecond}},
+		"drop-links remote":     {Verb: DropLinks, Targets: []Target{ARemote}},
+		"remove m5 for 10s":     {Verb: Remove, Targets: []Target{"m5"}, For: Exactly(10 * time.Second)},
+		"lie m5 about role":     {Verb: Lie, Targets: []Target{"m5"}, Topics: []Topic{AboutRole}},
 		"heal":                  {Verb: Heal},
 		"heal core":             {Verb: Heal, Core: true},
 		"heal core 75%":         {Verb: Heal, Core: true, Chance: 750_000},
@@ -57,7 +60,7 @@ func TestParseFaults(t *testing.T) {
 		covered[want.Verb] = true
 		want.When = When{Kind: At, Span: Exactly(time.Minute)}
 		t.Run(text, func(t *testing.T) {
-			s := mustParse(t, preamble+"at 60s "+text)
+			s := mustParse(t, preamble+"remote m5 tags site=berlin\nat 60s "+text)
 			if diff := cmp.Diff([]Fault{want}, s.Faults, alike); diff != "" {
 				t.Errorf("fault differs (-want +got):\n%s", diff)
 			}
@@ -145,7 +148,7 @@ func TestFaultStringOmitsTheTime(t *testing.T) {
 }
 
 func TestFaultVerbsExcludeRepairs(t *testing.T) {
-	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm}
+	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm, DropLinks, Remove, Lie}
 	drawn := FaultVerbs()
 	for _, v := range faultVerbs.words {
 		if slices.Contains(drawn, v) == slices.Contains(no, v) {

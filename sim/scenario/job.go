@@ -18,10 +18,12 @@ type Job struct {
 	Takes       Range    // drawn for each attempt
 	Fails       Chance   // for each attempt not covered by FailsFirst
 	FailsFirst  int      // how many attempts of each execution always fail; excludes Fails
+	FailsFor    []string // the items whose attempts always fail; excludes Fails and FailsFirst
 	Hangs       Chance   // the probability that an attempt does not end by itself
 	IgnoresTerm bool     // only KILL ends it
 	Output      int      // bytes
 	Results     []string // the names of those that it writes
+	Lists       List     // one more result
 
 	// The options of the product.
 
@@ -48,6 +50,9 @@ type Job struct {
 	OnLost        OnLost
 	On            []Place
 	Everywhere    bool
+	Each          Each
+	Parallel      Parallel
+	StopAfter     int
 	Zone          string // not validated here
 	Gap           Gap
 	Repeat        Repeat

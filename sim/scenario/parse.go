@@ -65,6 +65,7 @@ var statements = []statement{
 	{"zone", true, (*parser).zone},
 	{"engines", true, (*parser).engines},
 	{"set", true, (*parser).sets},
+	{"remote", false, (*parser).remote},
 	{"tag", false, (*parser).tag},
 	{"slots", false, (*parser).slots},
 	{"users", false, (*parser).users},

@@ -62,7 +62,7 @@ func namesJob(l *line) bool {
 		return false
 	}
 	_, almost := nearest(word, faultVerbs.words)
-	if isSoftVerb(word) {
+	if isSoftVerb(word) && stepVerbs.has(word) { // a job follows it, which may be named like a soft verb
 		return isVerb(l.ahead(1))
 	}
 	return isVerb(l.ahead(1)) || isSoftVerb(l.ahead(1)) || !almost
@@ -70,12 +70,13 @@ func namesJob(l *line) bool {
 
 // isVerb reports whether word is a verb of a fault or a step that no job can be named like.
 func isVerb(word string) bool {
-	return faultVerbs.has(word) || stepVerbs.has(word) && !isSoftVerb(word)
+	return (faultVerbs.has(word) || stepVerbs.has(word)) && !isSoftVerb(word)
 }
 
 // isSoftVerb reports whether word is a verb that jobs can be named like, because released scenarios could.
 func isSoftVerb(word string) bool {
-	return word == string(StepBackfill) || word == string(StepRepair) || word == string(StepPing) || word == string(StepRelease)
+	return word == string(StepBackfill) || word == string(StepRepair) || word == string(StepPing) || word == string(StepRelease) ||
+		HitsRemotes(Verb(word))
 }
 
 // aboutEvery reads a line that begins with about.
@@ -223,6 +224,10 @@ func (k faultKind) read(l *line, p part, f *Fault) {
 		readCore(l, f)
 	case maybeVerbs:
 		f.Among = readAmong(l)
+	case maybeTopics:
+		if l.accept("about") {
+			f.Topics = unique(l, list(l, func() Topic { return topics.read(l) }))
+		}
 	default:
 		panic(fmt.Sprintf("scenario: verb %s takes part %d, which has no reader", k.verb, p))
 	}

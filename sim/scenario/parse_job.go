@@ -201,6 +201,7 @@ var jobOptions = []option[Job]{
 		func(l *line) bool { l.expect("term"); return true }, func(bool) string { return "term" }),
 	number("output", "a number of bytes", func(j *Job) *int { return &j.Output }),
 	entryList("results", "the name of a result", func(j *Job) *[]string { return &j.Results }),
+	{word: "lists", read: readList, format: showList},
 	scalar("retries", func(j *Job) *int { return &j.Retries },
 		func(l *line) int { return l.count("a number of retries", 0) }, strconv.Itoa),
 	{word: "backoff", read: readBackoff, format: showBackoff},
@@ -225,6 +226,10 @@ var jobOptions = []option[Job]{
 	choice("on-lost", onLosts, func(j *Job) *OnLost { return &j.OnLost }),
 	places("on", (*line).place, func(j *Job) *[]Place { return &j.On }),
 	bare("everywhere", func(j *Job) *bool { return &j.Everywhere }),
+	{word: "each", read: readEach, format: showEach},
+	scalar("parallel", func(j *Job) *Parallel { return &j.Parallel },
+		func(l *line) Parallel { return value(l, "a number or a percentage", parseParallel) }, Parallel.String),
+	number("stop-after", "a number of failures", func(j *Job) *int { return &j.StopAfter }),
 	zone(func(j *Job) *string { return &j.Zone }),
 	choice("gap", gaps, func(j *Job) *Gap { return &j.Gap }),
 	choice("repeat", repeats, func(j *Job) *Repeat { return &j.Repeat }),
@@ -280,8 +285,10 @@ func readFails(l *line, j *Job) {
 		j.Fails = Always
 	case l.accept("first"):
 		j.FailsFirst = l.count("a number of attempts", 1)
+	case l.accept("for"):
+		j.FailsFor = l.entries("an item")
 	default:
-		j.Fails = value(l, `"always", "first 2" or a percentage`, parseFails)
+		j.Fails = value(l, `"always", "first 2", "for ITEM" or a percentage`, parseFails)
 	}
 }
 
@@ -297,6 +304,8 @@ func showFails(j *Job) (string, bool) {
 	switch {
 	case j.FailsFirst > 0:
 		return fmt.Sprintf("first %d", j.FailsFirst), true
+	case len(j.FailsFor) > 0:
+		return "for " + showEntries(j.FailsFor), true
 	case j.Fails == Always:
 		return "always", true
 	}

@@ -104,6 +104,9 @@ func showSeeds(s Seeds) string {
 
 func (s *Scenario) memberRows() []row {
 	var rows []row
+	for _, r := range s.Remotes {
+		rows = append(rows, row{"remote", r.Member + " " + showOptions(remoteOptions, &r)})
+	}
 	for _, t := range s.Tags {
 		rows = append(rows, row{"tag", t.Member + " " + t.Key + "=" + t.Value})
 	}
@@ -291,6 +294,8 @@ func (f Fault) show(p part) string {
 		return strings.TrimRight("core "+join(f.Targets), " ")
 	case p == maybeVerbs:
 		return join(f.Among)
+	case p == maybeTopics && len(f.Topics) > 0:
+		return "about " + join(f.Topics)
 	}
 	return ""
 }

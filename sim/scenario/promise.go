@@ -77,8 +77,11 @@ const (
 	Mended              PromiseName = "mended"
 	WithinCapacity      PromiseName = "within"
 	InTurn              PromiseName = "in-turn"
+	EachItemOnce        PromiseName = "each-item-once"
+	ParallelRespected   PromiseName = "parallel-respected"
 	Heard               PromiseName = "heard"
 	Apart               PromiseName = "apart"
+	Contained           PromiseName = "contained"
 	Archived            PromiseName = "archived"
 	Calm                PromiseName = "calm"
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
@@ -102,7 +105,7 @@ var promiseNames = []PromiseName{
 	EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
 	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
-	Booked, Handed, Mended, WithinCapacity, InTurn, Heard, Apart, Archived, Calm, OwnPromises,
+	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce, ParallelRespected, Heard, Apart, Contained, Archived, Calm, OwnPromises,
 }
 
 // promises has the titles, in the order of promiseNames.

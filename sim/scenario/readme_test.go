@@ -61,7 +61,7 @@ func allWords() []string {
 	all = append(all, optionWords(networkOptions)...)
 	all = append(all, optionWords(clientOptions)...)
 	for _, list := range []string{
-		ops.list(), engines.list(), conditions.list(), retryOns.list(), overlaps.list(), queueKeeps.list(), misfires.list(), deliveries.list(),
+		ops.list(), topics.list(), engines.list(), conditions.list(), retryOns.list(), overlaps.list(), queueKeeps.list(), misfires.list(), deliveries.list(),
 		onLosts.list(), gaps.list(), repeats.list(), events.list(), faultVerbs.list(), stepVerbs.list(), targets.list(), promises.list(), claimVerbs.list(), offsets.list(), rates.list(), sets.list(),
 		"to, term, factor, max, first, always, core, because, probe, within, of, heal, and, or, least, most, once, times, beside, server, servers, agents, |, >",
 	} {

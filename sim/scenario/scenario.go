@@ -27,6 +27,7 @@ type Scenario struct {
 	Engines Engines
 	Sets    []string // the sets it belongs to, such as smoke
 
+	Remotes []Remote
 	Tags    []Tag
 	Slots   []Slots
 	Users   []Users
@@ -233,6 +234,7 @@ func (s *Scenario) Clone() *Scenario {
 	c := *s
 	c.Engines.Only = slices.Clone(s.Engines.Only)
 	c.Sets = slices.Clone(s.Sets)
+	c.Remotes = slices.Clone(s.Remotes)
 	c.Tags = slices.Clone(s.Tags)
 	c.Slots = slices.Clone(s.Slots)
 	c.Users = slices.Clone(s.Users)

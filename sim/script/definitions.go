@@ -59,7 +59,7 @@ func writeNamed(verb scenario.StepVerb, d scenario.Definition, start time.Time) 
 	return &orrerypb.Request{Body: &orrerypb.Request_WriteNamed{WriteNamed: write}}
 }
 
-// Setup returns the requests that create the settings, definitions and jobs of s, in order. Those in newer need the
+// Setup returns the requests that create the settings, definitions, tokens and jobs of s, in order. Those in newer need the
 // latest version of the state, so after an upgrade they must wait until it is raised. define converts a job, as [Definition] does.
 func (b *Jobs) Setup(s *scenario.Scenario, define func(name string, j scenario.Job) orrery.Job) (plain, newer []*orrerypb.Request) {
 	plain = append(plain, Configure(Config(s)))
@@ -70,11 +70,14 @@ func (b *Jobs) Setup(s *scenario.Scenario, define func(name string, j scenario.J
 			}
 		}
 	}
+	for _, r := range s.Remotes {
+		newer = append(newer, createToken(r, s.Starts))
+	}
 	isNewer := map[string]bool{}
 	for _, name := range b.Names {
 		j := b.Defs[name]
 		scoped := slices.ContainsFunc(s.Definitions, func(d scenario.Definition) bool { return d.Kind == scenario.KindScope && d.Name == j.Scope })
-		if j.NeedsUpgrade() || scoped || slices.ContainsFunc(j.Upstream(), func(n scenario.Need) bool { return isNewer[n.Job] }) {
+		if j.NeedsUpgrade() || scoped || len(s.Remotes) > 0 || slices.ContainsFunc(j.Upstream(), func(n scenario.Need) bool { return isNewer[n.Job] }) {
 			newer, isNewer[name] = append(newer, Put(define(name, j))), true
 		} else {
 			plain = append(plain, Put(define(name, j)))
@@ -112,6 +115,11 @@ func checkDefinitions(s *scenario.Scenario) (orrery.ClusterConfig, error) {
 		}
 		if err != nil {
 			return cfg, fmt.Errorf("%s:%d: %s %s: %w", s.Name, d.Line, d.Kind, d.Name, err)
+		}
+	}
+	for _, r := range s.Remotes {
+		if err := orrery.CheckWorkerTags(tagsOf(r.Tags)); err != nil {
+			return cfg, fmt.Errorf("%s:%d: remote %s: %w", s.Name, r.Line, r.Member, err)
 		}
 	}
 	return cfg, nil

@@ -33,6 +33,9 @@ func (s *Script) draw(l *Line, f scenario.Fault, now time.Duration) (scenario.Fa
 	if f.Verb == scenario.Skew || f.Verb == scenario.Jump { // other amounts are drawn while the fault lasts
 		f.Amount = l.exactly(f.Amount)
 	}
+	if f.Verb == scenario.Lie && len(f.Topics) == 0 {
+		f.Topics = l.drawTopics()
+	}
 	f.For = l.exactly(f.For)
 	if window.Kind == scenario.Sometimes && window.Span.Hi > 0 {
 		f.For = scenario.Exactly(window.Span.Hi - now)
@@ -52,6 +55,15 @@ func (s *Script) draw(l *Line, f scenario.Fault, now time.Duration) (scenario.Fa
 	return f, true
 }
 
+// drawTopics picks up to three topics of a lie. With all of them, the blatant ones would keep the links closed.
+func (l *Line) drawTopics() (drawn []scenario.Topic) {
+	all := scenario.Topics()
+	for range 3 {
+		drawn = append(drawn, all[netsim.Below(l.Chance, uint64(len(all)))])
+	}
+	return slices.DeleteFunc(all, func(t scenario.Topic) bool { return !slices.Contains(drawn, t) })
+}
+
 // exactly draws a value of a range.
 func (l *Line) exactly(r scenario.Range) scenario.Range {
 	return scenario.Exactly(netsim.Between(l.Chance, r.Lo, r.Hi))
@@ -59,6 +71,9 @@ func (l *Line) exactly(r scenario.Range) scenario.Range {
 
 // eligible returns a filter for the members that a verb can hit.
 func (s *Script) eligible(v scenario.Verb) func(string) bool {
+	if scenario.HitsRemotes(v) {
+		return func(name string) bool { return !slices.Contains(s.gossiping, name) }
+	}
 	c := s.cluster
 	switch v {
 	case scenario.Restart, scenario.Rejoin:
@@ -137,6 +152,8 @@ func (s *Script) resolve(l *Line, t scenario.Target, eligible func(string) bool)
 		return l.sample(servers, 1)
 	case scenario.AnAgent:
 		return l.sample(agents, 1)
+	case scenario.ARemote:
+		return l.sample(without(agents, s.gossiping), 1)
 	case scenario.Leader:
 		return intersect(servers, []string{s.cluster.Leader()})
 	case scenario.Follower:
@@ -310,6 +327,10 @@ func (s swarm) pick(chance *rand.Rand) scenario.Fault {
 		f.Amount = upTo(swarmDelay[s.strength])
 	case scenario.RollingRestart:
 		target = scenario.All
+	case scenario.DropLinks, scenario.Remove, scenario.Lie:
+		if target != scenario.All {
+			target = scenario.ARemote
+		}
 	}
 	if scenario.HitsMembers(f.Verb) {
 		f.Targets = []scenario.Target{target}

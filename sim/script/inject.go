@@ -50,7 +50,7 @@ type Executor interface {
 	HealCore(core []string)
 
 	// Inject applies the faults that each engine implements in its own way: namesakes, and faults of
-	// clocks, disks, memory and speed.
+	// clocks, disks, memory, speed and remote workers.
 	Inject(f scenario.Fault)
 }
 

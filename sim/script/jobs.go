@@ -71,6 +71,8 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		StartsAt: timeOf(j.StartsAt, start), ExpiresAt: timeOf(j.Expires, start), Tags: tagsOf(j.On), Needs: needsOf(j.Schedule.Needs),
 		Days: daysOf(j.Days), ForDate: forDateWords[j.ForDate], WaitFor: needsOf(j.WaitsFor), FinishBy: j.FinishBy,
 		Params: paramsOf(j.Params), Triggers: triggersOf(j), Uses: Amounts(j.Uses), PauseAfter: j.PauseAfter,
+		Each:     orrery.Each{Name: j.Each.Name, List: j.Each.Items, From: j.Each.From, Shards: j.Each.Shards},
+		Parallel: orrery.Parallel(j.Parallel), StopAfter: j.StopAfter,
 		DST:      orrery.DST{Gap: gapWords[j.Gap], Repeat: repeatWords[j.Repeat]},
 		Executor: "shell", ExecutorConfig: map[string]string{"command": name},
 		Retry: orrery.Retry{
@@ -106,7 +108,7 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 	if j.Schedule.Join == scenario.JoinAny {
 		w.Join = orrery.JoinAny
 	}
-	return w
+	return w.WithParams(w.Params)
 }
 
 // timeOf returns the time d after the start, or the zero time if d is 0.
@@ -224,7 +226,7 @@ func (b *Jobs) Params(s *scenario.Scenario, name string) (params promise.Params)
 }
 
 // JobLike converts a job of a cluster to a job of a scenario that starts at the given time. The behavior of its
-// processes is up to the caller. Parameters and triggers are left out.
+// processes is up to the caller. Parameters and triggers are left out. Items become shards: one, if each run has its own list.
 func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenario.Job {
 	full, where := def.WithDefaults(cfg), def.Placement(cfg)
 	j := scenario.Job{
@@ -235,11 +237,14 @@ func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenari
 		Delivery: wordOf(deliveryWords, full.Delivery), OnLost: wordOf(onLostWords, def.OnLost), Everywhere: where.Count() == 0,
 		Disabled: def.Disabled, Ephemeral: def.Ephemeral, History: def.History, Compat: wordOf(compatWords, cmp.Or(def.Compat, cfg.Compat)),
 		Scope: def.Scope(), ForDate: wordOf(forDateWords, def.ForDate), WaitsFor: needsLike(def.WaitFor), FinishBy: def.FinishBy, PauseAfter: def.PauseAfter,
-		Elsewhere: def.Elsewhere(), Su: def.ExecutorConfig["su"],
+		Elsewhere: def.Elsewhere(), Su: def.ExecutorConfig["su"], Parallel: scenario.Parallel(def.Parallel), StopAfter: def.StopAfter,
 		Days: scenario.Days{Only: def.Days.Only, Except: def.Days.Except, Instead: wordOf(insteadWords, def.Days.Instead)},
 		Gap:  wordOf(gapWords, def.DST.Gap), Repeat: wordOf(repeatWords, def.DST.Repeat),
 		Retries: def.Retry.Max, RetryOn: wordOf(retryNodeWords, def.Retry.Node), RetryAfter: wordOf(retryAfterWords, def.Retry.On),
 		Backoff: scenario.Backoff{Initial: def.Retry.Backoff.Initial, Factor: def.Retry.Backoff.Factor, Max: def.Retry.Backoff.Max, Jitter: scenario.Chance(max(def.Retry.Backoff.Jitter, 0) * 1000)},
+	}
+	if !def.Each.IsZero() {
+		j.Each.Shards = max(1, def.Each.Shards, len(def.Each.List))
 	}
 	if def.StartsAt.After(starts) {
 		j.StartsAt = def.StartsAt.Sub(starts)

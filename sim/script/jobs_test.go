@@ -35,6 +35,9 @@ func TestJobLikeRoundTrips(t *testing.T) {
 			again.Delivery, def.Delivery = again.WithDefaults(cfg).Delivery, def.WithDefaults(cfg).Delivery
 			def.Notify = orrery.Notify{} // a scenario has its own receivers
 			def.Params, def.Triggers = nil, nil
+			if def.Each.Name != "" {
+				def.Each = orrery.Each{Shards: max(1, len(def.Each.List))}
+			}
 			if diff := cmp.Diff(def, again); diff != "" {
 				t.Errorf("%s, job %s (-want +got):\n%s", name, j.Name, diff)
 			}

@@ -30,10 +30,11 @@ type Cluster interface {
 type Script struct {
 	Lines []*Line // faults
 
-	cluster Cluster
-	steps   []scenario.Step
-	quorum  int
-	seen    map[int]int // how many events each line with a trigger has seen
+	cluster   Cluster
+	steps     []scenario.Step
+	gossiping []string // the members that are no remote workers
+	quorum    int
+	seen      map[int]int // how many events each line with a trigger has seen
 }
 
 // Line is a fault of the scenario with its own random stream, so that other lines can be added or
@@ -49,7 +50,7 @@ type Line struct {
 
 // New returns the script of s for a cluster, still without faults.
 func New(s *scenario.Scenario, c Cluster) *Script {
-	return &Script{cluster: c, steps: s.Steps, quorum: s.Members.Servers/2 + 1, seen: map[int]int{}}
+	return &Script{cluster: c, steps: s.Steps, gossiping: s.Gossiping(), quorum: s.Members.Servers/2 + 1, seen: map[int]int{}}
 }
 
 // Add appends a fault.
@@ -141,7 +142,7 @@ func Judge(s *scenario.Scenario, jobs *Jobs, h *promise.History, unseen map[stri
 		if p.Name == string(scenario.OwnPromises) && !slices.ContainsFunc(s.Promises, func(x scenario.Promise) bool { return x.Name == scenario.OwnPromises }) {
 			continue
 		}
-		if p.Name == string(scenario.Archived) && !s.UsesArchive() {
+		if p.Name == string(scenario.Archived) && !s.UsesArchive() || p.Name == string(scenario.Contained) && len(s.Remotes) == 0 {
 			continue
 		}
 		if why, not := unseen[p.Name]; not {

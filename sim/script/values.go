@@ -3,6 +3,7 @@ package script
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -26,7 +27,14 @@ func Amounts(pairs []scenario.Pair) map[string]int64 {
 
 // Results returns the results that an attempt of j writes, nil for none. Each value names the attempt: rows@17.0.1.
 func Results(j scenario.Job, a orrery.AttemptID) map[string]string {
-	return mapOf(j.Results, func(name string) (string, string) {
+	names := j.Results
+	if j.Lists.Name != "" {
+		names = append(slices.Clip(names), j.Lists.Name)
+	}
+	return mapOf(names, func(name string) (string, string) {
+		if name == j.Lists.Name {
+			return name, j.Lists.Text(uint64(a.Execution), a.Slot, a.N)
+		}
 		return name, fmt.Sprintf("%s@%d.%d.%d", name, a.Execution, a.Slot, a.N)
 	})
 }

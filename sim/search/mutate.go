@@ -17,6 +17,8 @@ type mutator struct {
 	others []*entry
 	s      *scenario.Scenario // the result so far
 	seed   uint64
+
+	fansOut bool // its workload has the topic items
 }
 
 // mutation is a way to change a scenario or its seed. It returns a description, or "" if it does not apply.

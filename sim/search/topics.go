@@ -24,9 +24,16 @@ type topic struct {
 
 // template is an option of a job, or a step.
 type template struct {
-	percent int            // of the jobs or scenarios that it fits
-	fits    *regexp.Regexp // the line of the job, from its name on
+	percent int                                        // of the jobs or scenarios that it fits
+	fits    interface{ MatchString(line string) bool } // the line of the job, from its name on
 	text    string
+}
+
+// unless fits the lines that match its first expression and not its second.
+type unless [2]*regexp.Regexp
+
+func (u unless) MatchString(line string) bool {
+	return u[0].MatchString(line) && !u[1].MatchString(line)
 }
 
 // The jobs that a template can fit. A job is named after its kind of schedule.
@@ -42,6 +49,8 @@ var (
 	datedJob   = regexp.MustCompile(`^(daily|child|join|remote)`)
 	failingJob = regexp.MustCompile(` fails `)
 	valuedJob  = regexp.MustCompile(` params `)
+	severalJob = regexp.MustCompile(` everywhere|:2`)
+	turnsJob   = regexp.MustCompile(` everywhere|:2| each `)
 )
 
 // days returns the day, month and weekday of cron expressions, most of which match the day of an instant.
@@ -220,5 +229,21 @@ var topics = []topic{
 			{75, remoteJob, "at {23500ms|<now>}..<end> ping <job> {|exit 3} {|rid r-*} every {20s|30s|1m}"},
 			{50, remoteJob, "at {<now>|firing <job>} ping <job> {|log|exit 1}"},
 		},
+	},
+}
+
+// items is a topic that a scenario uses by a draw from a stream of its own, which leaves the other scenarios as they are.
+var items = topic{
+	percent: 50,
+	options: []template{
+		{60, localJob, "lists ids {0..3|0..6|4} {|malformed 20%}"},
+		{65, unless{childJob, severalJob}, "each id from {ids|<first>.ids}"},
+		{50, unless{localJob, turnsJob}, "each {1|3|7|id in a, b, c {|fails for a}|id in a, b, c, d, e fails for b, d|id in a, a, b}"},
+		{70, turnsJob, "parallel {1|1|2|3|50%}"},
+		{40, turnsJob, "stop-after {1|1|2}"},
+	},
+	steps: []template{
+		{70, turnsJob, "at <now>..<end> repair <job> every {20s|45s}"},
+		{30, turnsJob, "at {2nd|5th} starting <job> {toggle <job>|cancel <job>|put pause turns from 0s jobs <job>}; at <now>..<end> release <job> every 40s"},
 	},
 }

@@ -50,6 +50,7 @@ func (k *shrinker) removeLines() {
 	k.removeOf("without steps", len(k.best.Steps), func(s *scenario.Scenario, gone func(int) bool) { s.Steps = remaining(s.Steps, gone) })
 	k.removeOf("without definitions", len(k.best.Definitions), func(s *scenario.Scenario, gone func(int) bool) { s.Definitions = remaining(s.Definitions, gone) })
 	k.fewerMembers()
+	k.removeOf("with fewer remote workers", len(k.best.Remotes), func(s *scenario.Scenario, gone func(int) bool) { s.Remotes = remaining(s.Remotes, gone) })
 	k.removeOf("without tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) { s.Tags = remaining(s.Tags, gone) })
 	k.removeOf("without slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) { s.Slots = remaining(s.Slots, gone) })
 	k.removeOf("without users", len(k.best.Users), func(s *scenario.Scenario, gone func(int) bool) { s.Users = remaining(s.Users, gone) })
@@ -163,6 +164,10 @@ func dropMembers(s *scenario.Scenario, gone func(number int) bool) {
 	s.Tags = remaining(s.Tags, func(i int) bool { return missing(s.Tags[i].Member) })
 	s.Slots = remaining(s.Slots, func(i int) bool { return missing(s.Slots[i].Member) })
 	s.Users = remaining(s.Users, func(i int) bool { return missing(s.Users[i].Member) })
+	s.Remotes = remaining(s.Remotes, func(i int) bool { return missing(s.Remotes[i].Member) })
+	for i := range s.Remotes {
+		s.Remotes[i].Member = names[s.Remotes[i].Member]
+	}
 	for i := range s.Users {
 		s.Users[i].Member = names[s.Users[i].Member]
 	}
@@ -203,10 +208,24 @@ func (k *shrinker) simplifyOptions() {
 		editsOf(k.best, func(s *scenario.Scenario) []scenario.Step { return s.Steps }, stepChanges),
 		editsOf(k.best, func(s *scenario.Scenario) []scenario.Definition { return s.Definitions }, definitionChanges),
 	)
+	for i, f := range k.best.Faults {
+		for _, topic := range f.Topics {
+			edits = append(edits, withoutTopic(i, topic))
+		}
+	}
 	for i := range k.best.Clients {
 		edits = append(edits, clientEdits(i, k.best.Clients[i].Ops)...)
 	}
 	k.try("simpler options", edits)
+}
+
+// withoutTopic removes a topic from a lie that has others.
+func withoutTopic(fault int, topic scenario.Topic) edit {
+	return func(s *scenario.Scenario) bool {
+		had := s.Faults[fault].Topics
+		s.Faults[fault].Topics = remaining(had, func(i int) bool { return had[i] == topic })
+		return len(had) > 1 && slices.Contains(had, topic)
+	}
 }
 
 // editsOf returns an edit for each change of each element of a list in best.
@@ -266,6 +285,7 @@ var jobDrops = append(resets[scenario.Job]("Name", "Times", "Schedule", "Line"),
 	func(j *scenario.Job) { j.Backoff.Factor, j.Backoff.Max = 0, 0 },
 	func(j *scenario.Job) { j.Backoff.Jitter = 0 },
 	func(j *scenario.Job) { j.Days.Instead = "" },
+	func(j *scenario.Job) { j.Lists.Malformed = 0 },
 )
 
 // jobLowerings reduce the remaining numbers and slow down the schedule.
@@ -279,6 +299,9 @@ var jobLowerings = slices.Concat([]func(*scenario.Job){
 	func(j *scenario.Job) { j.Takes.Hi = j.Takes.Lo },
 	slower(time.Minute), slower(30 * time.Second), slower(10 * time.Second), slower(5 * time.Second),
 }, lowered(counts, func(j *scenario.Job, n int) { j.Times = min(j.Times, n) }),
+	lowered(counts, func(j *scenario.Job, n int) {
+		j.Each.Shards, j.Each.Items = min(j.Each.Shards, n), j.Each.Items[:min(len(j.Each.Items), n)]
+	}),
 	lowered(counts, func(j *scenario.Job, n int) { j.Retries = min(j.Retries, n) }),
 	lowered(counts, func(j *scenario.Job, n int) { j.Output = min(j.Output, n) }),
 	lowered(lengths, func(j *scenario.Job, d time.Duration) { j.Takes = atMost(j.Takes, d) }),

@@ -18,7 +18,9 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
@@ -35,7 +37,10 @@ type Options struct {
 	Reload <-chan config.Config // new configurations; nil: none
 	Orders <-chan Order         // orders from the operator; nil: none
 	Rejoin bool                 // rejoin on start if the member had left the cluster
-	Ready  func(api string)     // called with the API's address when it is ready; may be nil
+	Ready  func(api string)     // called with the API's address when it is ready, or "" on a remote worker; may be nil
+
+	// Health is given the health check of a remote worker, which has no API, at the start of each incarnation. It may be nil.
+	Health func(check func() api.Health)
 
 	// Reloaded is called once for each configuration from Reload: with the keys that changed and
 	// those that need a restart, or with the reason why nothing changed. It may be nil.
@@ -71,7 +76,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	for {
-		if err := runOnce(ctx, &o); !errors.As(err, new(movedError)) && !errors.Is(err, gossip.ErrSameIncarnation) {
+		if err := runOnce(ctx, &o); !errors.As(err, new(movedError)) && !errors.As(err, new(link.Superseded)) && !errors.Is(err, gossip.ErrSameIncarnation) {
 			return err
 		}
 	}
@@ -114,14 +119,7 @@ func (m *member) serve(ctx context.Context) error {
 		case <-poll:
 		case <-m.leaveChanged:
 		case err := <-m.failures:
-			if moved, ok := err.(movedError); ok {
-				m.leaveFormerCluster(moved.cluster)
-			}
-			if errors.Is(err, gossip.ErrSameIncarnation) {
-				m.log.Warn("restarting with a new incarnation", "why", err)
-				return cmp.Or(m.dir.Disown(time.Now()), err)
-			}
-			return err
+			return m.prepareEnd(err)
 		case order := <-m.opts.Orders:
 			if order == Leave {
 				m.requestLeave(true)
@@ -132,6 +130,24 @@ func (m *member) serve(ctx context.Context) error {
 			m.reload(cfg)
 		}
 	}
+}
+
+// prepareEnd does what a failure requires before the agent exits or starts again, and returns the error for that.
+func (m *member) prepareEnd(err error) error {
+	switch why := err.(type) {
+	case movedError:
+		m.leaveFormerCluster(why.cluster)
+	case link.Superseded:
+		return m.overtake(why)
+	}
+	switch {
+	case errors.Is(err, link.ErrRemoved):
+		return m.retire()
+	case errors.Is(err, gossip.ErrSameIncarnation):
+		m.log.Warn("restarting with a new incarnation", "why", err)
+		return cmp.Or(m.dir.Disown(time.Now()), err)
+	}
+	return err
 }
 
 // fail stops the agent. Only the first error is reported, as others follow from it.

@@ -66,6 +66,7 @@ func TestMain(m *testing.M) {
 type running struct {
 	t      *testing.T
 	api    string
+	token  string // sent with every request; "": none
 	log    *witness.Log
 	ready  chan string
 	reload chan config.Config
@@ -193,6 +194,9 @@ func (r *running) ask(method, path string, body any, headers ...string) (int, st
 	request, err := http.NewRequest(method, r.api+path, bytes.NewReader(encoded))
 	if err != nil {
 		r.t.Fatal(err)
+	}
+	if r.token != "" {
+		request.Header.Set("Authorization", "Bearer "+r.token)
 	}
 	for _, h := range headers {
 		name, value, _ := strings.Cut(h, ": ")

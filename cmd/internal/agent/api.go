@@ -77,13 +77,13 @@ func (m *member) apiOptions(tokens []auth.Token, out error) httpapi.Options {
 	}
 	proxies, _ := m.cfg.Proxies() // checked with the configuration
 	return httpapi.Options{
-		OpenArchive: m.archive.Open,
+		OpenArchive: m.openArchive,
 		NoCluster:   out, Network: m.opts.Network, TrustedProxies: proxies, Withheld: task.Withheld(os.Environ(), m.cfg.JobEnv),
 		Tokens: tokens, Scoped: m.file.get().Scoped, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
 		Vouching: httpapi.Vouching{Identity: m.cfg.ProxyIdentity, Claims: login.Config{GroupsClaim: m.cfg.OIDCGroups, Domain: m.cfg.OIDCDomain}},
 		MaxBody:  int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
 		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.withAudit(m.logger("api")), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
-		ArchivedOutput: m.outputs.reader.Open,
+		Links: http.HandlerFunc(m.serveLink), ArchivedOutput: m.outputs.reader.Open,
 	}
 }
 
@@ -146,8 +146,11 @@ func (w *apiServer) close() error {
 	return nil
 }
 
-// apiAddress returns the API's URL.
+// apiAddress returns the API's URL, or "" if the member has none.
 func (m *member) apiAddress() string {
+	if m.web == nil {
+		return ""
+	}
 	scheme := "http://"
 	if m.web.cert.Load() != nil {
 		scheme = "https://"

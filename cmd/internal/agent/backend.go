@@ -37,7 +37,7 @@ func (b backend) Members() []api.Member {
 	for i, info := range infos {
 		members[i] = memberOf(info, own)
 	}
-	return members
+	return withWorkers(members, b.remoteMembers())
 }
 
 // memberOf returns a member as the API shows it. own is the id of this member's cluster, or "".
@@ -204,6 +204,9 @@ func (b backend) Events(index uint64, nth uint32) (events <-chan *orrerypb.Event
 }
 
 func (b backend) RoundTripper(member string) http.RoundTripper {
+	if !b.isInGossip(member) && b.isWorker(member) {
+		return toWorker{b.member, member}
+	}
 	return b.transport.RoundTripper(member)
 }
 

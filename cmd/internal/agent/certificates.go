@@ -30,6 +30,9 @@ func (c certificate) String() string {
 // certificates returns the certificates in use that come from files.
 func (m *member) certificates() (all []certificate) {
 	cfg := m.current.Load()
+	if cfg.IsRemote() {
+		return nil
+	}
 	if end := m.trust.Expiry(); end.CA {
 		all = append(all, certificate{"tls-ca-file", cfg.TLSCAFile, end.At})
 	} else if !end.At.IsZero() {

@@ -118,5 +118,6 @@ func (m *member) leaveFormerCluster(next string) {
 	m.endAttempts()
 	m.executor.ForgetEnded()
 	m.discardOutput()
+	m.save("this agent may take itself for a removed worker", func(n *memberState) { n.Admission = 0 })
 	m.setCluster(next)
 }

@@ -16,6 +16,9 @@ import (
 // whether that is done, so leaders need not tell each other.
 
 const (
+	// snapshotListTimeout is ample for a folder with one object a day.
+	snapshotListTimeout = 10 * time.Second
+
 	// snapshotCheckEvery is how often a leader checks whether a snapshot is due, and the pause after a failure.
 	snapshotCheckEvery = time.Minute
 
@@ -66,7 +69,7 @@ func (m *member) archiveSnapshot(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	listing, cancel := context.WithTimeout(ctx, listTimeout)
+	listing, cancel := context.WithTimeout(ctx, snapshotListTimeout)
 	defer cancel()
 	stored, err := archive.Snapshots(listing, bucket)
 	if err == nil && !slices.ContainsFunc(stored, func(s archive.Snapshot) bool { return standsFor(s, due) }) {

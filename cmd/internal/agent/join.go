@@ -32,7 +32,7 @@ func waitIfLeft(ctx context.Context, o *Options) (joins bool, err error) {
 		if err != nil || file.get().Left.IsZero() {
 			return err == nil, err
 		}
-		if o.Rejoin {
+		if o.Rejoin || o.Config.IsRemote() { // a remote worker has no API through which to ask for that
 			return true, file.join(o.Config)
 		}
 		next, err := awaitJoin(ctx, *o, file)

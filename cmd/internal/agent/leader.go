@@ -143,6 +143,7 @@ func (m *member) reconcile(ctx context.Context) {
 				m.raft.Reconcile(m.versions.markUnfit(m.knownServers(), m.raft.Servers(), m.name, m.state.Offers()))
 			}
 			m.syncClusterID()
+			m.announceServers()
 			for _, name := range foreign(m.servers(), m.name) {
 				if !reported[name] {
 					reported[name] = true

@@ -79,7 +79,7 @@ func (m *member) announceDrain() {
 	default:
 		m.drained.Store(false)
 	}
-	m.gossip.SetInternal(drainTag, tag)
+	m.peers.setDrainTag(tag)
 	m.host.Post(actors.ExecutorName, actors.Drain{Undo: !yes})
 }
 
@@ -115,12 +115,12 @@ func (m *member) leave() {
 	m.endAttempts()
 	m.awaitOutput(lastOutputTimeout)
 	m.handOver()
-	m.gossip.Leave()
+	m.peers.Leave()
 	if m.raft != nil && !m.isOnlyServer() {
 		m.await("removal from raft", handoverTimeout, func() bool { return !m.isVoter() })
 	}
 	m.save("after a restart this member will leave again", func(n *memberState) {
-		*n = memberState{Name: n.Name, Cluster: n.Cluster, Left: time.Now().UTC().Truncate(time.Second)}
+		*n = memberState{Name: n.Name, Cluster: n.Cluster, Admission: n.Admission, Left: time.Now().UTC().Truncate(time.Second)}
 	})
 	m.log.Info("this member has left the cluster; to bring it back: orrery member join")
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
@@ -57,7 +58,8 @@ type member struct {
 	name        string
 	incarnation uint64
 	key         []byte       // the cluster's secret; nil: none
-	vault       *vault.Vault // decrypts the secrets of jobs with that key
+	workerKey   link.Key     // what a remote worker has instead
+	vault       *vault.Vault // decrypts the secrets of jobs with either key
 	bindHost    string       // IP address for gossip and RPC; "": all interfaces
 	bindPort    string       // for gossip
 
@@ -69,12 +71,14 @@ type member struct {
 	recording *recording.Ring     // nil: recording is off
 	recorder  *recording.Recorder // likewise
 	host      *host.Host
-	gossip    *gossip.Gossip
+	peers     peers
+	gossip    *gossip.Gossip // nil on a remote worker, as are trust, transport, api and web
 	transport *transport.Transport
 	raft      *raftlog.Log
 	replica   *replica
 	notifier  *notify.Sender
 	archive   *archive.Port // servers only
+	workers   remoteWorkers
 	telemetry *telemetry.Telemetry
 	executor  *executor.Client
 	outputs   outputs
@@ -124,9 +128,13 @@ func newMember(o Options) *member {
 
 // open opens all parts. After an error, close closes those already open.
 func (m *member) open(ctx context.Context) error {
-	for _, part := range []func(context.Context) error{
-		m.openDisk, m.openName, m.openTrust, m.openAddress, m.openHost, m.openGossip, m.openTransport, m.openServer, m.openExecutor, m.openOutputs, m.openSources, m.openAPI,
-	} {
+	parts := []func(context.Context) error{
+		m.openDisk, m.openName, m.openTrust, m.openAddress, m.openHost, m.openGossip, m.openTransport, m.openServer, m.openHub, m.openExecutor, m.openOutputs, m.openSources, m.openAPI,
+	}
+	if m.cfg.IsRemote() {
+		parts = []func(context.Context) error{m.openDisk, m.openName, m.openWorkerKey, m.openHost, m.openUplink, m.openExecutor, m.openOutputs, m.openSources}
+	}
+	for _, part := range parts {
 		if err := part(ctx); err != nil {
 			return err
 		}
@@ -169,7 +177,9 @@ func (m *member) openDisk(context.Context) (err error) {
 	if m.file, err = openMemberFile(persistentDir(m.cfg)); err != nil {
 		return err
 	}
-	if !m.cfg.Dev && (m.dir.HasNotes() || m.dir.Used() && m.file.get().Name == "") { // the first release has no member file
+	if m.cfg.IsRemote() { // the first release cannot run it
+		m.save("it may share a supervisor of the first release", func(n *memberState) { n.FirstRelease = false })
+	} else if !m.cfg.Dev && (m.dir.HasNotes() || m.dir.Used() && m.file.get().Name == "") { // the first release has no member file
 		m.save("after a restart, a downgrade to the first release may run jobs twice", func(n *memberState) { n.FirstRelease = true })
 	}
 	m.one.active = m.file.get().FirstRelease
@@ -210,7 +220,7 @@ func (m *member) openHost(context.Context) error {
 	m.onClose(alarm.Close)
 	cfg := host.Config{
 		Self: m.name, Incarnation: m.incarnation,
-		Send:   func(to actors.Address, msg proto.Message) { m.transport.Send(to, m.traced(msg)) },
+		Send:   func(to actors.Address, msg proto.Message) { m.peers.Send(to, m.traced(msg)) },
 		Emit:   m.emit,
 		Alarm:  alarm.Set,
 		Failed: m.fail,
@@ -227,6 +237,7 @@ func (m *member) openHost(context.Context) error {
 func (m *member) openGossip(ctx context.Context) (err error) {
 	m.executors = executor.Kinds(m.executorOptions(m.cfg))
 	if m.gossip, err = gossip.Open(ctx, m.gossipConfig()); err == nil {
+		m.peers = mesh{m.gossip, m}
 		m.onClose(m.gossip.Close)
 	}
 	return err
@@ -399,18 +410,18 @@ func (m *member) capacity() int { return cmp.Or(m.cfg.Slots, capacityPerCore*run
 
 // ports returns the actors' ports.
 func (m *member) ports() actors.Ports {
-	info := m.gossip.Self()
 	p := actors.Ports{
 		Server:     m.cfg.Server,
 		Supervisor: latenessSupervisor{tracingSupervisor{archivingSupervisor{m.executor, &m.outputs}, m}, m.observer.Metrics},
-		Membership: m.gossip,
+		Membership: m.peers,
 		Sources:    m.sources,
 		Executor: actors.ExecutorBoot{
 			Processes: m.found, Former: m.former, Lineage: m.dir.Lineage(), Slots: m.capacity(), Resources: m.resources(), Executors: m.executors,
 			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(), RunAs: m.cfg.RunAs, Scoped: m.file.get().Scoped,
+			DenseCalls: m.cfg.Slots == 0, PreparesCalls: true,
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{
-			Name: m.name, Incarnation: m.incarnation, Status: actors.MemberAlive, Server: m.cfg.Server, Tags: info.Tags,
+			Name: m.name, Incarnation: m.incarnation, Status: actors.MemberAlive, Server: m.cfg.Server, Tags: m.peers.tags(),
 		}},
 	}
 	if m.file.get().FirstRelease {
@@ -433,34 +444,13 @@ func (m *member) start(ctx context.Context) error {
 	m.telemetry.Configure(telemetryOf(m.cfg))
 	m.onClose(func() error { m.telemetry.Close(); return nil })
 	m.executor.Begin()
-	m.transport.Start()
-	if m.raft != nil {
-		m.raft.Start()
-	}
-	m.gossip.Start()
-	m.web.start(m.fail)
-	m.resumeRequests()
 	loops, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	m.stopLoops = cancel
-	m.loops.Go(func() { m.reconcile(loops) })
-	m.loops.Go(func() { exitIfSuperseded(loops, m.rejection, m.fail) })
+	m.peers.start(loops)
+	m.resumeRequests()
 	m.loops.Go(func() { m.watchDisk(loops) })
 	m.loops.Go(func() { m.outputs.sender.Run(loops) })
-	m.loops.Go(func() { warnNoLeader(loops, &m.leader, m.noLeaderReason, m.log) })
-	if m.raft != nil {
-		m.loops.Go(func() { m.configure(loops) })
-		m.loops.Go(func() { m.archiveSnapshots(loops) })
-	}
-	if m.file.get().FirstRelease {
-		m.loops.Go(func() { m.awaitUpgrade(loops) })
-	}
-	m.log.Info("agent started", "member", m.name, "incarnation", m.incarnation, "server", m.cfg.Server, "version", m.opts.Version,
-		"gossip", m.gossip.Self().Address, "rpc", m.gossip.Self().RPC, "api", m.apiAddress())
-	if warning := m.exposureWarning(); warning != "" {
-		m.log.Warn(warning)
-	}
 	m.warnPrivateTmp()
-	m.loops.Go(func() { m.watchCertificates(loops) })
 	return nil
 }
 
@@ -501,9 +491,15 @@ func (m *member) emit(actor string, event any) {
 	if _, ok := event.(actors.Drained); ok {
 		m.drained.Store(true)
 	}
-	if e, ok := event.(actors.ScopesChanged); ok { // so rare that it may wait for the disk
+	if e, ok := event.(actors.ScopesChanged); ok && m.api != nil { // so rare that it may wait for the disk
 		m.api.Gate.SetScoped(e.Scoped)
 		m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) { s.Scoped = e.Scoped })
+	}
+	if e, ok := event.(actors.WorkersChanged); ok {
+		m.workers.hub.SetWorkers(e)
+	}
+	if e, ok := event.(actors.CallsExpected); ok {
+		m.executor.Expect(e)
 	}
 	if actor == actors.ComparerName {
 		m.replica.observe(event)

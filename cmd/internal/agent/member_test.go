@@ -116,7 +116,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		"api":       {m.apiOptions([]auth.Token{{}}, errNoServer), []string{"MaxRestore", "Issuer", "ClientID", "ClientSecret", "Callback", "Scopes", "Roots"}}, // a proxy's claims need no provider
 		"its API":   {backend{m}.Self(), nil},
 		"telemetry": {telemetryOf(m.cfg), nil},
-		"actors":    {ports, []string{"Disk", "Records", "Status", "NoParams", "NoOffers", "Diverged", "Watcher", "Tags"}},
+		"actors":    {ports, []string{"Disk", "Records", "Status", "NoParams", "NoOffers", "Diverged", "Watcher", "Tags", "Remote"}},
 	} {
 		for _, name := range unset(reflect.ValueOf(c.cfg)) {
 			if !slices.Contains(c.not, name) {

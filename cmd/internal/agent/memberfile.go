@@ -31,6 +31,9 @@ type memberState struct {
 	Left    time.Time `json:"left,omitzero"`    // when it left; it stays out until an operator makes it join
 	Scoped  bool      `json:"scoped,omitzero"`  // the cluster has scopes, so the API needs a token even without a leader
 
+	Admission uint64 `json:"admission,omitzero"` // of a remote worker; 0: it was never admitted
+	Removed   bool   `json:"removed,omitzero"`   // that admission is void
+
 	Diverged uint64 `json:"diverged,omitzero"` // the log index at which its state was found to differ; 0: it does not
 
 	FirstRelease bool `json:"first_release,omitzero"` // upgraded from the first release, and may be downgraded again

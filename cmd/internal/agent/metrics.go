@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -17,12 +18,16 @@ func (m *member) measure() {
 	metrics := m.observer.Metrics
 	metrics.Gauge("orrery_attempts_running", "Attempts that run on this member.", func() float64 { return float64(m.executor.Count()) })
 	metrics.Gauge("orrery_leader", "1 while this member leads.", func() float64 { return observe.Flag(m.leader.get() == m.name) })
-	metrics.Collect(m.measureMembers)
-	metrics.Collect(m.measureTransport)
 	metrics.Collect(m.measureDisk)
 	metrics.Collect(m.outputs.measure)
-	metrics.Collect(m.measureCertificates)
 	m.openTelemetry()
+	if m.gossip == nil {
+		return
+	}
+	metrics.Collect(m.measureMembers)
+	metrics.Collect(m.measureTransport)
+	metrics.Collect(m.measureCertificates)
+	metrics.Gauge("orrery_links_relayed", "Links of remote workers that this member passes on to a server.", func() float64 { return float64(m.workers.relay.Open()) })
 	if m.raft == nil {
 		return
 	}
@@ -30,9 +35,12 @@ func (m *member) measure() {
 	metrics.Gauge("orrery_voting", "1 while this server counts for the majority.", func() float64 { return observe.Flag(m.raft.Votes()) })
 	metrics.Collect(m.measureState)
 	metrics.Collect(m.measureRaft)
+	metrics.Collect(m.measureWorkers)
 	metrics.Collect(m.replica.measure)
 	metrics.Collect(func(set observe.Set) { m.api.Measure(m.cfg.MetricsJobs, set) })
 }
+
+const memberFailedHelp = "1 while gossip considers a member failed, or a remote worker has no link to this server."
 
 func (m *member) measureMembers(set observe.Set) {
 	names := map[actors.MemberStatus]string{actors.MemberAlive: "alive", actors.MemberFailed: "failed", actors.MemberLeft: "left"}
@@ -40,7 +48,7 @@ func (m *member) measureMembers(set observe.Set) {
 	for _, info := range m.gossip.Members() {
 		count[info.Status]++
 		if m.cfg.Server && info.Status != actors.MemberLeft { // if all members reported this, the number of series would be quadratic
-			set("orrery_member_failed", "1 while gossip considers a member failed.", false, observe.Flag(info.Status == actors.MemberFailed), "member", info.Name)
+			set("orrery_member_failed", memberFailedHelp, false, observe.Flag(info.Status == actors.MemberFailed), "member", info.Name)
 		}
 	}
 	for status, name := range names {
@@ -59,6 +67,29 @@ func (m *member) measureTransport(set observe.Set) {
 	for reason, n := range s.Dropped {
 		set("orrery_frames_dropped_total", "Frames dropped, by reason.", true, float64(n), "reason", reason)
 	}
+}
+
+func (m *member) measureWorkers(set observe.Set) {
+	workers, s := m.workers.hub.Workers(), m.workers.hub.Stats()
+	for _, w := range workers {
+		if name := w.Record.GetName(); !m.isInGossip(name) {
+			set("orrery_member_failed", memberFailedHelp, false, observe.Flag(!w.Up), "member", name)
+		}
+	}
+	set("orrery_remote_workers", "Remote workers that are admitted.", false, float64(len(workers)))
+	set("orrery_link_violations_total", "Links closed because their worker broke the protocol.", true, float64(s.Violations))
+	set("orrery_link_throttled_seconds_total", "Time that links have waited because their workers sent too much.", true, s.Throttled.Seconds())
+	measureLinks(s, set)
+}
+
+// measureLinks measures the links of a server or of a remote worker.
+func measureLinks(s link.Stats, set observe.Set) {
+	set("orrery_links_up", "Links of this server or remote worker that are up.", false, float64(s.Up))
+	set("orrery_links_opened_total", "Links opened.", true, float64(s.Opened))
+	set("orrery_links_refused_total", "Requests for a link that were refused.", true, float64(s.Refused))
+	set("orrery_link_frames_sent_total", "Messages sent over links.", true, float64(s.Sent))
+	set("orrery_link_frames_received_total", "Messages received over links.", true, float64(s.Received))
+	set("orrery_link_frames_dropped_total", "Messages dropped because a link was down or too slow.", true, float64(s.Dropped))
 }
 
 // measureDisk measures the disk of the data directory: a server with a full disk cannot vote.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
 )
@@ -29,8 +29,12 @@ func (m *member) openName(context.Context) error {
 			return err
 		}
 	}
-	switch {
-	case given != "" && was.Name != "" && given != was.Name:
+	switch renamed := given != "" && was.Name != "" && given != was.Name; {
+	case renamed && m.cfg.IsRemote() && was.Cluster == "": // the first name may have been taken
+		m.name = given
+	case renamed && m.cfg.IsRemote():
+		return fmt.Errorf("node-name %q: %s has the data of member %q: expected that name, or none, or an empty data-dir", given, m.cfg.DataDir, was.Name)
+	case renamed:
 		return fmt.Errorf("node-name %q: %s has the data of member %q: expected that name, or none, or another data-dir. "+
 			"To rename a member, run orrery member leave, start it under the new name, then run orrery member join",
 			given, m.cfg.DataDir, was.Name)
@@ -44,7 +48,7 @@ func (m *member) openName(context.Context) error {
 	default:
 		m.name = host
 	}
-	if err := config.CheckName(m.name); err != nil {
+	if err := orrery.CheckMemberName(m.name); err != nil {
 		return fmt.Errorf("node-name %q: %w", m.name, err)
 	}
 	m.save("the member's name will change with the host name", func(n *memberState) { n.Name = m.name })

@@ -18,6 +18,7 @@ import (
 
 // outputs sends the output of this member's attempts to the archive, and reads that of any member from there.
 type outputs struct {
+	relay  archiveRelay
 	sender *offload.Sender
 	reader *offload.Reader
 
@@ -33,9 +34,9 @@ func (m *member) openOutputs(context.Context) (err error) {
 			return err
 		}
 	}
-	objects := &outputRelay{member: m}
+	m.openRelay()
 	m.outputs.sender, err = offload.NewSender(offload.SenderConfig{
-		Member: m.name, Dir: notes, Spool: m.executor.Spool(), Archive: objects, Every: m.cfg.SpoolSendEvery, Log: m.logger("archive"),
+		Member: m.name, Dir: notes, Spool: m.executor.Spool(), Archive: m.outputs.relay.bucket, Every: m.cfg.SpoolSendEvery, Log: m.logger("archive"),
 	})
 	if err != nil { // jobs do not depend on the archive
 		m.log.Warn("cannot read which output was not sent before the restart: it will not reach the archive", "error", err)
@@ -46,7 +47,7 @@ func (m *member) openOutputs(context.Context) (err error) {
 			m.outputs.observe(actors.ProcessEnded{Fence: orrery.Fence(p.Run.GetAttempt().GetFence()), Result: *p.Ended})
 		}
 	}
-	m.outputs.reader = offload.NewReader(filepath.Join(m.cfg.DataDir, "archived"), objects)
+	m.outputs.reader = offload.NewReader(filepath.Join(m.cfg.DataDir, "archived"), m.outputs.relay.bucket)
 	return nil
 }
 

@@ -131,8 +131,7 @@ func TestANewClusterContinuesAnArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// With the same name and a start in the same second, its requests would have the ids of those in the snapshot.
-	r := start(t, devConfig(t, "--node-name", "n2"))
+	r := start(t, devConfig(t))
 	r.restore(snapshot, false)
 	r.must("PUT", "/v1/archive", api.ArchiveLocation(s3.Location))
 	if text := r.must("GET", "/v1/jobs/count/executions/"+id+"/output", nil); text != counted {

@@ -79,13 +79,18 @@ func (o *Options) reloaded(changed, needRestart []string, err error) {
 // applyConfig applies a configuration, or returns an error without changing anything.
 func (m *member) applyConfig(next config.Config) error {
 	actual := next
-	actual.HTTPAddr = m.web.listener.Addr().String()
+	if m.web != nil {
+		actual.HTTPAddr = m.web.listener.Addr().String()
+	}
 	if err := actual.Check(); err != nil {
 		return fmt.Errorf("without the changes that need a restart: %w", err)
 	}
 	var all []func()
 	var errs []error
 	for _, s := range settings {
+		if !slices.ContainsFunc(s.keys, next.Uses) {
+			continue
+		}
 		apply, err := s.prepare(m, next)
 		all, errs = append(all, apply), append(errs, err)
 	}
@@ -122,7 +127,7 @@ func (m *member) prepareTelemetry(next config.Config) (func(), error) {
 }
 
 func (m *member) prepareTags(next config.Config) (func(), error) {
-	return func() { m.gossip.SetTags(next.Tags) }, m.gossip.CheckTags(next.Tags)
+	return func() { m.peers.SetTags(next.Tags) }, m.peers.CheckTags(next.Tags)
 }
 
 // prepareTrust makes members reconnect if this one's certificates have changed. Otherwise a
@@ -201,9 +206,9 @@ func (m *member) preparePlugins(next config.Config) (func(), error) {
 		}
 		m.log.Info("the executors of this member have changed", "now", offers, "before", m.executors)
 		m.executors = offers
-		m.gossip.SetExecutors(offers)
+		m.peers.SetExecutors(offers)
 		m.host.Post(actors.ExecutorName, actors.Offer{Executors: offers})
-	}, m.gossip.CheckExecutors(offers)
+	}, m.peers.CheckExecutors(offers)
 }
 
 // fileHashes are the checksums of the files that a reload reads again, by the key that names them.

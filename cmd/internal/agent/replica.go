@@ -132,21 +132,6 @@ func (r *replica) fetch(ctx context.Context, from string) (io.ReadCloser, error)
 	return nil, fmt.Errorf("%s: %s", response.Status, strings.TrimSpace(string(why)))
 }
 
-// serveMember handles an HTTP request of another member.
-func (m *member) serveMember(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == outputPath && m.raft != nil {
-		m.serveOutput(w, r)
-		return
-	}
-	if r.URL.Path != statePath || m.raft == nil {
-		m.api.Members().ServeHTTP(w, r)
-		return
-	}
-	if err := m.raft.SendState(r.Context(), w); err != nil { // if it fails midway, the receiver finds a wrong checksum
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-	}
-}
-
 // observe handles what the Comparer emits.
 func (r *replica) observe(event any) {
 	files := r.kept.list() // the operator may have deleted some

@@ -15,7 +15,7 @@ import (
 // operator returns the client that the command line uses.
 func (r *running) operator() *orreryclient.Client {
 	r.t.Helper()
-	c, err := orreryclient.New(orreryclient.Config{Address: r.api})
+	c, err := orreryclient.New(orreryclient.Config{Address: r.api, Token: r.token})
 	if err != nil {
 		r.t.Fatal(err)
 	}

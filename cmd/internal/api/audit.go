@@ -11,7 +11,7 @@ type AuditRow struct {
 	At        Time   `json:"at"`
 	Who       string `json:"who" doc:"the person, or the name of the token; anonymous if none was required"`
 	Person    string `json:"person,omitempty" doc:"the provider's iss and sub, joined by #; unlike a name, it never changes"`
-	Way       string `json:"way,omitempty" enum:"login,token,pipeline,proxy,configuration,key,anonymous" doc:"how the caller was authenticated"`
+	Way       string `json:"way,omitempty" enum:"login,token,pipeline,proxy,configuration,key,worker,anonymous" doc:"how the caller was authenticated"`
 	Scope     string `json:"scope,omitempty" doc:"scope of what was changed"`
 	From      string `json:"from,omitempty" doc:"client address"`
 	Member    string `json:"member" doc:"member that received the request"`

@@ -40,21 +40,24 @@ func TestClientTypes(t *testing.T) {
 var clientDocs = map[string]string{
 	"Job": "is the definition of a job, and its state in the read-only fields. Zero values select the defaults.\n" +
 		"// It needs a Name, a Command or an Executor, and something that starts it, such as the Schedule \"@manually\".",
-	"DST":       "says how fixed times are handled at DST transitions.",
-	"Days":      "restricts a schedule to some dates.",
-	"Retry":     "is the retry policy of a job.",
-	"Backoff":   "is the delay between attempts.",
-	"Need":      "is a job that starts this one, or that this one waits for.",
-	"Param":     "declares a parameter of a job.",
-	"Trigger":   "books runs of a job. It has exactly one of Call, File and the brokers.",
-	"Notify":    "configures the notifications of a job.",
-	"Webhook":   "is an outgoing HTTP request.",
-	"Execution": "is the part of an execution that runs on one member. Most executions have only one.",
-	"Parent":    "is an execution that triggered this one.",
-	"Child":     "is an execution that this one triggered.",
-	"Attempt":   "is one try of a part.",
-	"Value":     "is the value of a parameter in a run.",
-	"Mistake":   "is an error in a job's definition.",
+	"DST":     "says how fixed times are handled at DST transitions.",
+	"Days":    "restricts a schedule to some dates.",
+	"Retry":   "is the retry policy of a job.",
+	"Backoff": "is the delay between attempts.",
+	"Need":    "is a job that starts this one, or that this one waits for.",
+	"Param":   "declares a parameter of a job.",
+	"Trigger": "books runs of a job. It has exactly one of Call, File and the brokers.",
+	"Notify":  "configures the notifications of a job.",
+	"Webhook": "is an outgoing HTTP request.",
+	"Execution": "is the part of an execution that runs on one member. Most executions have only one.\n" +
+		"// With Progress, it is an execution with items as a whole, or one Item of it.",
+	"Progress": "counts the items of an execution by their state. With Parallel or StopAfter, members count as items.",
+	"Failure":  "is an item that has failed.",
+	"Parent":   "is an execution that triggered this one.",
+	"Child":    "is an execution that this one triggered.",
+	"Attempt":  "is one try of a part.",
+	"Value":    "is the value of a parameter in a run.",
+	"Mistake":  "is an error in a job's definition.",
 
 	"ArchiveLocation": "says where an archive is. Credentials are in the servers' environment.",
 	"Archive":         "is the archive's setting, and how far it is written.",
@@ -65,7 +68,7 @@ var clientDocs = map[string]string{
 var clientNames = map[reflect.Type]string{
 	reflect.TypeFor[time.Time](): "time.Time", reflect.TypeFor[api.Time](): "time.Time",
 	reflect.TypeFor[api.Duration](): "Duration", reflect.TypeFor[api.DurationOrDefault](): "*Duration",
-	reflect.TypeFor[api.CountOrDefault](): "*int", reflect.TypeFor[api.Amount](): "Amount",
+	reflect.TypeFor[api.CountOrDefault](): "*int", reflect.TypeFor[api.Amount](): "Amount", reflect.TypeFor[api.Each](): "Each",
 }
 
 // clientWriter converts our types to the client's.

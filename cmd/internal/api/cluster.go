@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -30,12 +31,42 @@ type Member struct {
 	Foreign     bool     `json:"-"` // a server of another cluster
 	Incarnation uint64   `json:"incarnation"`
 	Executors   []string `json:"executors,omitempty" doc:"executors that the member offers"`
-	Slots       int      `json:"slots,omitempty" doc:"number of jobs that can run here concurrently; an HTTP call counts as 1/32; 0 is unknown"`
+	Slots       int      `json:"slots,omitempty" doc:"number of jobs that can run here concurrently; an HTTP call counts as 1/32 or less; 0 is unknown"`
 	Version     string   `json:"version,omitempty"`
 
 	Resources map[string]int64 `json:"resources,omitempty" doc:"what it has besides slots; only the leader knows"`
 	RunAs     string           `json:"run_as,omitempty" doc:"users that it runs jobs as, comma-separated; only the leader knows"`
 	Outdated  bool             `json:"outdated,omitempty" doc:"its release runs no job with parameters or in a defined scope; only the leader knows"`
+
+	Remote *RemoteWorker `json:"remote,omitempty" doc:"only for a remote worker, which has no address"`
+}
+
+// RemoteWorker is what the cluster recorded when it admitted a remote worker. The worker cannot change any of it.
+type RemoteWorker struct {
+	Admission uint64            `json:"admission" doc:"identifies this admission of the name; never reused"`
+	Scope     string            `json:"scope" doc:"it runs only jobs of this scope; * is any scope or none"`
+	Token     string            `json:"token" doc:"name of the token that admitted it"`
+	Tags      map[string]string `json:"tags" doc:"the token's tags; it runs a job only if the job or its scope names one of them"`
+	Admitted  time.Time         `json:"admitted_at"`
+}
+
+// ToDomain returns what decides which jobs the worker gets. For nil, it is that of an ordinary member.
+func (w *RemoteWorker) ToDomain() orrery.Remote {
+	if w == nil {
+		return orrery.Remote{}
+	}
+	return orrery.Remote{Admission: max(w.Admission, 1), Scope: cmp.Or(w.Scope, orrery.AllScopes), Tags: w.Tags} // a rehearsal's file may give only tags
+}
+
+// maxListedNames is how many names fit into a sentence.
+const maxListedNames = 5
+
+// ListNames joins names for a sentence, and counts those after the first few: "a, b, c, d, e and 7 more".
+func ListNames(names []string) string {
+	if more := len(names) - maxListedNames; more > 0 {
+		names = append(names[:maxListedNames:maxListedNames], fmt.Sprintf("%d more", more))
+	}
+	return check.AndList(names)
 }
 
 // The states of a member, as numbered by serf.

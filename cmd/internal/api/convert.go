@@ -84,6 +84,7 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		Notify: c.notify(j.Notify), Legacy: j.Legacy,
 	}
 	c.scope(&w, j.Scope)
+	c.fanOut(&w, j)
 	c.enum(&w.ForDate, j.ForDate)
 	c.enum(&w.Targets, j.Targets)
 	c.enum(&w.QueueKeep, j.QueueKeep)
@@ -319,7 +320,7 @@ func FromDomain(w orrery.Job) Job {
 		ID: w.Name, Name: w.Name, DisplayName: w.DisplayName, Description: w.Description, Owner: w.Owner, OwnerEmail: w.OwnerEmail,
 		Schedule: w.Schedule, Timezone: w.Timezone, DST: fromDST(w.DST), Days: fromDays(w.Days), ForDate: enumName(w.ForDate),
 		WaitFor: fromEdges(w.WaitFor), FinishBy: w.FinishBy,
-		Params: convertMap(w.Params, fromParam), Triggers: fromTriggers(w.Triggers), Uses: convertMap(w.Uses, fromAmount), PauseAfter: w.PauseAfter,
+		Params: convertMap(w.AllParams(), fromParam), Triggers: fromTriggers(w.Triggers), Uses: convertMap(w.Uses, fromAmount), PauseAfter: w.PauseAfter,
 		StartsAt: Time{w.StartsAt}, ExpiresAt: Time{w.ExpiresAt}, Disabled: w.Disabled, Ephemeral: w.Ephemeral,
 		Tags: w.Tags, Metadata: w.Metadata, Labels: w.Labels, Targets: enumName(w.Targets),
 		QueueLimit: CountOrDefault(w.QueueLimit), Priority: w.Priority, QueueKeep: enumName(w.QueueKeep), MaxParallel: w.MaxParallel,
@@ -332,6 +333,7 @@ func FromDomain(w orrery.Job) Job {
 		Notify: fromNotify(w.Notify), Compat: enumName(w.Compat), Legacy: w.Legacy && w.LegacyChanges() != nil,
 	}
 	j.takeScope()
+	j.setFanOut(w)
 	j.Processors = make(Processors, len(w.Processors)) // never null, as in Dkron
 	for name, config := range w.Processors {
 		if config == nil {

@@ -8,15 +8,16 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Execution is one slot of an execution, in Dkron's format: the part that runs on one member. All slots of
-// an execution have the same Group.
+// Execution is one slot of an execution, in Dkron's format: the part that runs on one member, or one item. All slots of
+// an execution have the same Group. An execution with items also has an element for the whole: see [Execution.HasItems].
 type Execution struct {
-	ID              string    `json:"id" doc:"execution number, followed by a dot and the slot if it runs on several members"`
+	ID              string    `json:"id" doc:"execution number, followed by a dot and the slot for one of several members, or for an item"`
 	JobName         string    `json:"job_name"`
 	StartedAt       time.Time `json:"started_at" doc:"0001-01-01T00:00:00Z if not started"`
 	FinishedAt      time.Time `json:"finished_at" doc:"0001-01-01T00:00:00Z if not ended"`
@@ -47,7 +48,7 @@ type Execution struct {
 	Warnings  []string  `json:"warnings,omitempty"`
 
 	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job that it runs; it follows edits until it has members"`
-	Wait       string    `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping" doc:"the condition that it waits for"`
+	Wait       string    `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping,turn" doc:"the condition that it waits for"`
 	Awaits     []string  `json:"awaits,omitempty" doc:"with the wait wait_for: the jobs that have not ended as required on its date"`
 	WaitsFor   string    `json:"waits_for,omitempty" doc:"the wait in words"`
 	RetryAt    time.Time `json:"retry_at,omitzero" doc:"time of the next attempt, in state backoff"`
@@ -64,6 +65,10 @@ type Execution struct {
 	Marked     bool              `json:"marked,omitempty" doc:"it was marked as done, and did not run"`
 	By         string            `json:"by,omitempty" doc:"name of the API token that started, booked, retried or marked it"`
 	Pause      string            `json:"pause,omitempty" doc:"pause that holds or skipped it, or that its failure began"`
+
+	Progress *Progress `json:"progress,omitempty" doc:"set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts"`
+	Item     string    `json:"item,omitempty" doc:"set if this element is one of those items: its text, or the name of its member"`
+	Problem  string    `json:"problem,omitempty" doc:"what is wrong with its list or its values, if that has kept all items from starting"`
 }
 
 // Child is an execution that this one triggered.
@@ -92,6 +97,14 @@ type Attempt struct {
 	Late       bool      `json:"late,omitempty" doc:"the result arrived after the attempt was declared lost, and was ignored"`
 }
 
+// HasItems reports whether x stands for all items of an execution. It has no attempts then, and no member.
+func (x *Execution) HasItems() bool { return x.Progress != nil }
+
+// Started reports whether the slot, or any item of the whole, has had an attempt.
+func (x *Execution) Started() bool {
+	return len(x.Attempts) > 0 || x.HasItems() && !x.StartedAt.IsZero()
+}
+
 // FirstAttempt returns the number of the first attempt that is still kept, or 0 if there is none.
 func (x *Execution) FirstAttempt() int {
 	if len(x.Attempts) == 0 {
@@ -111,6 +124,11 @@ func (x *Execution) Closed() bool {
 
 // Ending describes why an execution ended or did not run, such as "exit code 3".
 func (x *Execution) Ending() string {
+	if p := x.Progress; p != nil && p.Failed > 0 && x.State != "cancelled" && orrery.Reason(x.Reason) != orrery.ReasonDeadline {
+		return strings.TrimSuffix(fmt.Sprintf("%d of %s failed: %s", p.Failed, check.Plural(p.Total, p.Of), p.NameFailures(3)), ": ")
+	} else if x.Problem != "" {
+		return x.Problem
+	}
 	switch reason := orrery.Reason(x.Reason); reason {
 	case "":
 		return x.State
@@ -121,9 +139,35 @@ func (x *Execution) Ending() string {
 	}
 }
 
-// FromExecution returns one element for each slot of an execution, or a single one if it has no slots yet
-// or was skipped.
+// FromExecution returns one element for each member of an execution. It returns a single one if the execution has items,
+// has no slots yet or was skipped.
 func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
+	if HasItems(r) || len(r.GetSlots()) == 0 {
+		return []Execution{whole(r)}
+	}
+	return Slots(r)
+}
+
+// Slots returns one element for each member or item of an execution. Items lack the Values that they all share.
+func Slots(r *orrerypb.ExecutionRecord) []Execution {
+	base := common(r)
+	if HasItems(r) {
+		base.Values, base.Results, base.Reason = nil, nil, ""
+	} else {
+		for _, s := range r.GetSlots() {
+			base.Members = append(base.Members, s.GetMember())
+		}
+	}
+	all := make([]Execution, len(r.GetSlots()))
+	for i := range all {
+		all[i] = base
+		all[i].setSlot(r, i)
+	}
+	return all
+}
+
+// common returns the fields that all elements of an execution share.
+func common(r *orrerypb.ExecutionRecord) Execution {
 	base := Execution{
 		JobName: r.GetJobName(), Scope: r.GetScope(), Group: int64(r.GetId()), Cause: orrery.CauseKind(r.GetCause()).String(),
 		Reason: r.GetReason(), CreatedAt: wire.Time(r.GetCreatedNs()), Due: wire.Time(r.GetDueNs()), SkippedTo: wire.Time(r.GetSkippedToNs()),
@@ -139,32 +183,37 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 	for _, p := range r.GetParents() {
 		base.Parents = append(base.Parents, Parent{p.GetJob(), FormatID(p.GetExecution()), orrery.Outcome(p.GetOutcome()).String()})
 	}
-	slots := r.GetSlots()
-	if len(slots) == 0 {
-		base.ID, base.State = FormatID(r.GetId()), StateOf(r)
-		base.Success = orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSucceeded
-		base.FinishedAt = wire.Time(r.GetClosedNs())
-		if wait := gate.WaitOf(r); base.State == "queued" {
-			base.Wait, base.WaitsFor, base.Awaits, base.Pause = string(wait), DescribeWait(wait), r.GetWaitsFor(), r.GetHeldBy()
-			switch wait {
-			case gate.ForJobs:
-				base.WaitsFor = "it waits for " + strings.Join(base.Awaits, ", ") + " of " + base.Date
-			case gate.ForPause:
-				base.WaitsFor = "the pause " + base.Pause + " holds it"
-			}
-		}
-		return []Execution{base}
+	return base
+}
+
+// whole returns an execution without the data of any slot.
+func whole(r *orrerypb.ExecutionRecord) Execution {
+	x := common(r)
+	x.ID, x.State = FormatID(r.GetId()), StateOf(r)
+	x.Success = orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSucceeded
+	x.FinishedAt = wire.Time(r.GetClosedNs())
+	if wait := gate.WaitOf(r); x.State == "queued" {
+		x.Awaits = r.GetWaitsFor()
+		x.setHold(wait, r.GetHeldBy())
 	}
-	for _, s := range slots {
-		base.Members = append(base.Members, s.GetMember())
+	if x.Problem = r.GetProblem(); x.Problem != "" {
+		x.Output = x.Problem + "\n"
 	}
-	all := make([]Execution, len(slots))
-	for i, s := range slots {
-		all[i] = base
-		all[i].ID = ExecutionID(r, i)
-		all[i].setSlot(r, s)
+	if HasItems(r) {
+		x.summarizeItems(r)
 	}
-	return all
+	return x
+}
+
+// setHold sets what an execution waits for. pause is the name of the one that holds it, if any.
+func (x *Execution) setHold(wait gate.Wait, pause string) {
+	x.Wait, x.WaitsFor, x.Pause = string(wait), DescribeWait(wait), pause
+	switch wait {
+	case gate.ForJobs:
+		x.WaitsFor = "it waits for " + strings.Join(x.Awaits, ", ") + " of " + x.Date
+	case gate.ForPause:
+		x.WaitsFor = "the pause " + x.Pause + " holds it"
+	}
 }
 
 // waits has a clause about an execution for each wait.
@@ -186,7 +235,9 @@ var waits = map[gate.Wait]string{
 func DescribeWait(w gate.Wait) string { return cmp.Or(waits[w], string(w)) }
 
 // setSlot adds the data of one slot.
-func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) {
+func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
+	s := r.GetSlots()[slot]
+	x.ID, x.Item = ExecutionID(r, slot), ItemName(r, slot)
 	x.NodeName, x.Fence, x.Attempt = s.GetMember(), s.GetFence(), int(s.GetN())
 	x.State = slotState(r, s)
 	x.Success = orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded
@@ -203,6 +254,9 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord)
 		}
 	}
 	if len(s.GetAttempts()) == 0 {
+		if HasItems(r) {
+			x.setUnstarted(r, s)
+		}
 		return
 	}
 	last := s.GetAttempts()[len(s.GetAttempts())-1]
@@ -210,7 +264,7 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord)
 	x.StartedAt = wire.Time(cmp.Or(result.GetStartedNs(), last.GetAssignedNs()))
 	x.Output, x.OutputTruncated, x.ExitCode = string(result.GetOutput()), result.GetTruncated(), int(result.GetExitCode())
 	x.Results = result.GetResults()
-	x.Reason = cmp.Or(last.GetReason(), r.GetReason())
+	x.Reason = cmp.Or(last.GetReason(), x.Reason)
 	if x.Closed() && len(r.GetSlots()) == 1 { // a deadline or a user may have ended it after that attempt
 		x.Reason = cmp.Or(r.GetReason(), x.Reason)
 	}
@@ -251,6 +305,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonOver:          "its job had expired or completed",
 	orrery.ReasonRestored:      "an earlier snapshot was restored, and it may have run since that snapshot was taken",
 	orrery.ReasonNoPing:        "no ping arrived in time",
+	reasonStopAfter:            "too many others had failed",
 	orrery.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",
 }
 
@@ -302,13 +357,13 @@ func slotState(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) string {
 
 // ExecutionID returns the id of one slot of an execution.
 func ExecutionID(r *orrerypb.ExecutionRecord, slot int) string {
-	if len(r.GetSlots()) <= 1 {
+	if len(r.GetSlots()) <= 1 && !HasItems(r) {
 		return FormatID(r.GetId())
 	}
 	return fmt.Sprintf("%d.%d", r.GetId(), slot)
 }
 
-// ParseExecutionID reads "<execution>", which means slot 0, or "<execution>.<slot>".
+// ParseExecutionID reads "<execution>", which means slot 0 or all items, or "<execution>.<slot>".
 func ParseExecutionID(text string) (id orrery.ExecutionID, slot int, err error) {
 	execution, nth, several := strings.Cut(text, ".")
 	n, err := strconv.ParseUint(execution, 10, 64)
@@ -335,7 +390,7 @@ type Why struct {
 	JobName       string      `json:"job_name"`
 	Due           time.Time   `json:"due,omitzero" doc:"requested due time"`
 	State         string      `json:"state" doc:"state of the execution"`
-	Wait          string      `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping" doc:"the condition that it waits for"`
+	Wait          string      `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping,turn" doc:"the condition that it waits for"`
 	Text          string      `json:"text" doc:"explanation in one or more sentences"`
 	Rule          string      `json:"rule,omitempty" doc:"field of the job that decided this, with its value"`
 	RuleIsDefault bool        `json:"unsaid,omitempty" doc:"the rule is the default, not set in the job"`

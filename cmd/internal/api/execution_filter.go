@@ -53,3 +53,13 @@ type ExecutionList struct {
 func (l *ExecutionList) CutShort() bool {
 	return !l.CompleteSince.IsZero() && (l.More == 0 || len(l.Executions) > 0 && l.Executions[len(l.Executions)-1].CreatedAt.Before(l.CompleteSince))
 }
+
+// CountExecutions counts the executions in a list of their parts.
+func CountExecutions(parts []Execution) (n int) {
+	for i, x := range parts {
+		if i == 0 || parts[i-1].Group != x.Group {
+			n++
+		}
+	}
+	return n
+}

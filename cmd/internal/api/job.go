@@ -56,6 +56,9 @@ type Job struct {
 	Days          *Days             `json:"days,omitempty" doc:"days on which the schedule applies"`
 	ForDate       string            `json:"for_date,omitempty" enum:"same,previous,next" doc:"the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it"`
 	Targets       string            `json:"targets,omitempty" enum:"one,all" doc:"run on one matching member or on all of them"`
+	Each          *Each             `json:"each,omitempty" doc:"do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter"`
+	Parallel      Amount            `json:"parallel,omitempty" doc:"how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. Default: all"`
+	StopAfter     int               `json:"stop_after,omitempty" minimum:"0" doc:"start no more items or members of a run once this many have failed; 0 is never"`
 	Overlap       string            `json:"overlap,omitempty" enum:"allow,skip,queue,replace" doc:"if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it"`
 	QueueLimit    CountOrDefault    `json:"queue_limit,omitempty" doc:"maximum number of waiting executions with overlap queue; 0 means overlap skip"`
 	Priority      int               `json:"priority,omitempty" doc:"when members are full, executions with a higher priority are placed first; -100 to 100"`

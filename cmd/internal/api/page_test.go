@@ -212,7 +212,7 @@ func (p *page) field(f reflect.StructField, path string) string {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		t = t.Elem()
 	}
-	if t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[api.Job]().PkgPath() && t != reflect.TypeFor[api.Time]() {
+	if t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[api.Job]().PkgPath() && t != reflect.TypeFor[api.Time]() && t != reflect.TypeFor[api.Each]() {
 		rows := ""
 		if t.NumField() > 0 && f.Type.Kind() == reflect.Slice {
 			path += "[]"

@@ -58,7 +58,7 @@ type Param struct {
 	Type    string  `json:"type,omitempty" enum:"text,number,boolean,date" doc:"type of the value"`
 	Choices Words   `json:"choices,omitempty" doc:"the accepted values"`
 	Default *Scalar `json:"default,omitempty" doc:"without it, a value is required; '\"\"' makes any type optional"`
-	From    string  `json:"from,omitempty" doc:"path to the value in a call, a message or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name"`
+	From    string  `json:"from,omitempty" doc:"path to the value in a call, a message, the item of each or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name"`
 	Secret  bool    `json:"secret,omitempty" doc:"encrypt the value, and mask it wherever it is shown"`
 	About   string  `json:"about,omitempty" doc:"description, shown in forms"`
 
@@ -85,7 +85,7 @@ type Value struct {
 	Name      string `json:"name"`
 	Text      string `json:"text" doc:"[redacted] if it is secret"`
 	Secret    bool   `json:"secret,omitempty"`
-	Source    string `json:"source" enum:"given,result,root,default" doc:"given for this run, a result of a needed job, a parameter of the chain's first run, or the default"`
+	Source    string `json:"source" enum:"given,result,root,default,item" doc:"given for this run, a result of a needed job, a parameter of the chain's first run, the default, or the item"`
 	Job       string `json:"job,omitempty" doc:"of a result"`
 	Execution string `json:"execution,omitempty" doc:"of a result"`
 }

@@ -64,5 +64,5 @@ type Claim struct {
 
 // SharedUseWarning is the warning for a job on all members that uses a resource of the cluster.
 func SharedUseWarning(resource string) string {
-	return "uses." + resource + ": a run takes it once, and then starts on all members at the same time; it does not make them take turns"
+	return "uses." + resource + ": a run takes it once, and then starts on all members at the same time; for members that take turns, set parallel"
 }

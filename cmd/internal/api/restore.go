@@ -15,7 +15,8 @@ type RestorePlan struct {
 	Runs   int         `json:"runs" doc:"number of executions that run_missed would start"`
 	Missed []MissedJob `json:"missed" doc:"the first 10,000 of these jobs, by name"`
 
-	Tokens []string `json:"tokens,omitempty" doc:"tokens of the snapshot that are valid again, as scope/name; only an empty cluster takes them"`
+	Tokens  []string `json:"tokens,omitempty" doc:"tokens of the snapshot that are valid again, as scope/name; only an empty cluster takes them"`
+	Workers []string `json:"workers,omitempty" doc:"remote workers of the snapshot that may connect again; only an empty cluster takes them"`
 }
 
 // MissedJob describes the work that a job has missed since a snapshot.
@@ -32,7 +33,7 @@ const maxMissedJobs = 10_000
 
 // FromRestoration converts the store's report on a restore to its JSON form.
 func FromRestoration(r store.Restoration) RestorePlan {
-	plan := RestorePlan{SchedulePaused: r.Pauses.Schedule, WritesPaused: r.Pauses.Writes, Jobs: len(r.Missed), Missed: []MissedJob{}, Tokens: r.Tokens}
+	plan := RestorePlan{SchedulePaused: r.Pauses.Schedule, WritesPaused: r.Pauses.Writes, Jobs: len(r.Missed), Missed: []MissedJob{}, Tokens: r.Tokens, Workers: r.Workers}
 	for _, m := range r.Missed {
 		plan.Runs += m.Runs
 		if len(plan.Missed) < maxMissedJobs {

@@ -17,7 +17,7 @@ type Status struct {
 	Warnings []string `json:"warnings,omitempty" doc:"what works, but is unsafe or will soon stop working"`
 	Member   string   `json:"member" doc:"source of this status: the leader, if reachable"`
 
-	ProblemKinds  []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource,scope" doc:"what each problem is about, in the same order; older releases send none"`
+	ProblemKinds  []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource,scope,worker" doc:"what each problem is about, in the same order; older releases send none"`
 	OtherProblems []string `json:"other_problems,omitempty" doc:"the problems that do not repeat attention"`
 
 	Leader string    `json:"leader" doc:"empty if this member knows no leader"`
@@ -111,10 +111,13 @@ type UpcomingStart struct {
 // KindCluster is the kind of a problem with the leader, the members or their clocks.
 const KindCluster = "cluster"
 
+// KindWorker is the kind of a problem with remote workers. It affects only the jobs that name them.
+const KindWorker = "worker"
+
 // Problem adds a problem of the cluster itself.
 func (s *Status) Problem(format string, args ...any) { s.ProblemOf(KindCluster, format, args...) }
 
-// ProblemOf adds a problem of a kind: KindCluster, or that of a definition.
+// ProblemOf adds a problem of a kind: KindCluster, KindWorker, or that of a definition.
 func (s *Status) ProblemOf(kind, format string, args ...any) {
 	s.OtherProblems = append(s.OtherProblems, fmt.Sprintf(format, args...))
 	s.AttentionProblem(kind, format, args...)

@@ -11,12 +11,15 @@ import (
 // RoleProxy is the role of a token that may vouch for people. It counts as admin in the whole cluster.
 const RoleProxy = "proxy"
 
+// RoleWorker is the role of a token that admits remote workers. It has no rights in the API.
+const RoleWorker = "worker"
+
 // Token is a token of the cluster, or a person's login.
 type Token struct {
 	ID        string    `json:"id"`
 	Name      string    `json:"name" doc:"unique in its scope; of a login, the person"`
 	Scope     string    `json:"scope,omitempty" doc:"* is the whole cluster; absent for a login"`
-	Role      string    `json:"role,omitempty" enum:"ping,read,run,write,admin,proxy" doc:"absent for a login, whose roles follow from its groups"`
+	Role      string    `json:"role,omitempty" enum:"ping,read,run,write,admin,proxy,worker" doc:"absent for a login, whose roles follow from its groups"`
 	Groups    []string  `json:"groups,omitempty" doc:"of a login"`
 	By        string    `json:"by" doc:"who created it"`
 	Person    string    `json:"person,omitempty" doc:"whose login it is, or who created it: the provider's iss and sub, joined by #"`
@@ -24,6 +27,9 @@ type Token struct {
 	ExpiresAt time.Time `json:"expires_at"`
 	LastUsed  string    `json:"last_used,omitempty" doc:"the date of its last use, in UTC; absent if there was none"`
 	Token     string    `json:"token,omitempty" doc:"the token itself: only in the response that creates it"`
+
+	Tags    map[string]string `json:"tags,omitempty" doc:"with the role worker: the tags of the workers that it admits"`
+	Workers []string          `json:"workers,omitempty" doc:"with the role worker: the members that it has admitted"`
 }
 
 // FromToken converts a token to its JSON form.
@@ -32,9 +38,12 @@ func FromToken(w *orrerypb.TokenRecord) Token {
 		ID: FormatID(w.GetId()), Name: w.GetName(), Scope: w.GetScope(), Groups: w.GetGroups(), By: w.GetAuthor().GetWho(), Person: w.GetAuthor().GetPerson(),
 		CreatedAt: wire.Time(w.GetCreatedNs()), ExpiresAt: wire.Time(w.GetExpiresNs()),
 	}
-	if w.GetProxy() {
+	switch {
+	case w.GetWorker():
+		t.Role, t.Tags = RoleWorker, w.GetTags()
+	case w.GetProxy():
 		t.Role = RoleProxy
-	} else if w.GetRole() != 0 {
+	case w.GetRole() != 0:
 		t.Role = orrery.Role(w.GetRole()).String()
 	}
 	if w.GetUsedNs() != 0 {
@@ -54,16 +63,19 @@ func TokenName(w *orrerypb.TokenRecord) string {
 // TokenRequest is the request body that creates a token.
 type TokenRequest struct {
 	Name    string   `json:"name" doc:"as for jobs; it appears in the audit log"`
-	Role    string   `json:"role" enum:"ping,read,run,write,admin,proxy"`
+	Role    string   `json:"role" enum:"ping,read,run,write,admin,proxy,worker"`
 	Scope   string   `json:"scope,omitempty" doc:"a defined scope, or * for the whole cluster. Default: the only one that the caller administers"`
 	Expires Duration `json:"expires,omitempty" doc:"how long it is valid, at most a year; default 90d"`
 	Hash    string   `json:"hash,omitempty" doc:"SHA-256 of a token that the client has drawn, in hexadecimal; only then can the request be repeated safely. Default: the member draws one"`
+
+	Tags map[string]string `json:"tags,omitempty" doc:"only with the role worker, which needs at least one: its workers have these tags, and run the jobs that name one"`
 }
 
 // Revoked lists the tokens and logins that a request has revoked.
 type Revoked struct {
 	IDs        []string `json:"ids" nullable:"false"`
 	LoginsLeft int      `json:"logins_left,omitempty" doc:"logins of the person that still have a role in the caller's scopes: only an admin of the whole cluster can end them"`
+	Workers    []string `json:"workers,omitempty" doc:"remote workers that these tokens have admitted; they stay members until they are removed"`
 }
 
 // Grant is a role of the caller.

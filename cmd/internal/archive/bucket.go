@@ -1,6 +1,6 @@
 // Package archive keeps history outside the cluster: in an S3-compatible bucket or a shared folder. It holds
-// the two kinds of storage, the names and formats of the files, and their readers. It never deletes anything,
-// and knows nothing of callers' rights.
+// the two kinds of storage, the names and formats of the files, their readers, and the relay through which
+// members reach them. It never deletes anything, and knows nothing of users' rights.
 package archive
 
 import (

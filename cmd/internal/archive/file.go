@@ -97,7 +97,11 @@ func encodeRow(lines *json.Encoder, row *orrerypb.ArchiveRow) error {
 	case *orrerypb.ArchiveRow_Gap:
 		l.Gap = new(gapOf(body.Gap))
 	case *orrerypb.ArchiveRow_Execution:
-		for _, part := range api.FromExecution(body.Execution) {
+		parts := api.FromExecution(body.Execution)
+		if api.HasItems(body.Execution) {
+			parts = append(parts, api.Slots(body.Execution)...)
+		}
+		for _, part := range parts {
 			l.Execution = &part
 			if err := lines.Encode(l); err != nil {
 				return err

@@ -312,7 +312,7 @@ func (c *Client) Start(order actors.StartProcess) {
 	_, fence := wire.ToAttempt(order.Run.GetAttempt())
 	p, a := c.lookup(fence)
 	if a == nil {
-		p = c.peers[slices.IndexFunc(c.peers, func(p *peer) bool { return !p.retiring })]
+		p = c.own()
 		a = p.attempt(fence)
 	}
 	if a.run != nil {
@@ -321,6 +321,20 @@ func (c *Client) Start(order actors.StartProcess) {
 	a.run, a.running, a.leased = order.Run, true, order.Leased
 	a.start = &supervisorpb.Start{Run: order.Run, Leased: order.Leased, TimeoutNs: int64(order.Timeout), GraceNs: int64(order.Grace)}
 	p.markDirty(fence)
+}
+
+// own returns the supervisor that gets new attempts.
+func (c *Client) own() *peer {
+	return c.peers[slices.IndexFunc(c.peers, func(p *peer) bool { return !p.retiring })]
+}
+
+// Expect lets the supervisor connect for the calls of a burst. It replaces an earlier one that is still unsent.
+func (c *Client) Expect(burst actors.CallsExpected) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.own()
+	p.expected, p.expectedAt = burst.Calls, time.Now().Add(burst.In)
+	p.notify()
 }
 
 func (c *Client) End(fence orrery.Fence, reason orrery.Reason) {

@@ -105,6 +105,19 @@ func TestResults(t *testing.T) {
 	}
 }
 
+// Results from which a job takes its items may be longer, and each item is told its position.
+func TestALongListAndThePositionOfAnItem(t *testing.T) {
+	t.Parallel()
+	m := boot(t, t.TempDir(), "r1")
+	for _, list := range []bool{false, true} {
+		run := shellOf(nextFence(), map[string]string{"shell": "true", "command": `echo "ids=[$(seq -s, 1000000 1001023)]" > "$ORRERY_RESULTS"; echo $ORRERY_INDEX of $ORRERY_TOTAL`})
+		run.Run.HandOver, run.Run.Index, run.Run.Total = &orrerypb.HandOver{List: list}, 2, 5
+		if r := m.run(run); r.Succeeded != list || list && len(r.Results["ids"]) != 8*1024+1 || !strings.Contains(string(r.Output), "2 of 5") {
+			t.Errorf("with a list %t: %s, %d bytes: %s", list, r.Reason, len(r.Results["ids"]), r.Output)
+		}
+	}
+}
+
 // A folder of results that was cleaned up is replaced, and none outlives its supervisor.
 func TestFoldersOfResults(t *testing.T) {
 	t.Parallel()

@@ -45,6 +45,9 @@ type peer struct {
 	sendSettings bool // they changed after the Hello
 	sendPing     bool
 	done         bool // Bye was sent, as it is no longer needed
+
+	expected   []*orrerypb.ExpectedCalls // unsent
+	expectedAt time.Time
 }
 
 // attempt is the state that the Executor wants for one fence. It is kept until the fence is
@@ -429,6 +432,10 @@ func (p *peer) orders(conn *connection) (all []proto.Message, refused []*supervi
 		p.sendPing = false
 		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Ping{Ping: &supervisorpb.Ping{}}})
 	}
+	if in := time.Until(p.expectedAt); p.expected != nil && in > 0 {
+		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Expect{Expect: &orrerypb.ExpectCalls{InNs: int64(in), Calls: p.expected}}})
+	}
+	p.expected = nil
 	for _, fence := range p.dirty {
 		a := p.attempts[fence]
 		a.queued = false

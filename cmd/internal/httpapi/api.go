@@ -35,7 +35,7 @@ import (
 
 // Options configure the API.
 type Options struct {
-	OpenArchive gateway.OpenArchive // only called on servers; nil: reads end with the state
+	OpenArchive gateway.OpenArchive // nil: reads end with the state
 
 	Tokens      []auth.Token // none: every caller is admin, until a scope is defined
 	Scoped      bool         // see [Gate.SetScoped]
@@ -54,6 +54,8 @@ type Options struct {
 	NoCluster error // why the member is not part of a cluster, returned by most operations; nil: it is part of one
 
 	Network network.Network // on which the issuers of pipelines are reached; nil: the system's
+
+	Links http.Handler // answers the GET requests of remote workers; nil: the member takes none
 
 	Metrics     http.Handler // nil: none
 	OpenMetrics bool         // serve metrics without a token
@@ -87,6 +89,7 @@ type API struct {
 	// Limits on concurrent work.
 	rates      *rates
 	exchanges  *rates
+	admissions admissionLimits
 	shares     shares
 	requests   *pool
 	longLists  *pool
@@ -114,11 +117,7 @@ func New(b Backend, o Options) *API {
 		longSearches: make(chan struct{}, maxLongSearches),
 		document:     sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
 	}
-	options := gateway.Options{Vault: o.Vault, RightsChanged: a.Gate.known.forget}
-	if o.OpenArchive != nil {
-		options.OpenArchive = a.openArchive
-	}
-	a.gateway = gateway.New(b, options)
+	a.gateway = gateway.New(b, gateway.Options{Vault: o.Vault, RightsChanged: a.Gate.known.forget, OpenArchive: o.OpenArchive})
 	a.Gate.gateway = a.gateway
 	variables := withheld.New(a.self, o.Withheld, peers{b}.withheld)
 	a.agenda = agenda.New()
@@ -135,6 +134,7 @@ func New(b Backend, o Options) *API {
 			a.mux.Handle(op.method+" "+pattern, a.handle(op))
 		}
 	}
+	a.serveWorkers()
 	return a
 }
 

@@ -66,16 +66,19 @@ func unacknowledgeJob(c *call) error {
 // attentionOf returns why each of some jobs needs attention, by name.
 func (c *call) attentionOf(views []*orrerypb.JobView) (map[string][]api.Attention, error) {
 	only := ""
-	switch len(views) {
-	case 0:
-		return nil, nil
-	case 1:
+	switch {
+	case len(views) == 0, c.attention != nil:
+		return c.attention, nil
+	case len(views) == 1:
 		only = views[0].GetState().GetName()
 	}
 	all, err := c.api.reporter.Attention(c.client(), only)
 	byJob := map[string][]api.Attention{}
 	for _, a := range all {
 		byJob[a.Job] = append(byJob[a.Job], a)
+	}
+	if only == "" {
+		c.attention = byJob
 	}
 	return byJob, err
 }

@@ -66,6 +66,9 @@ func (c *call) auditBefore() error {
 	if c.op.body == bodyJob { // the handler records it, once it knows the job
 		return nil
 	}
+	if c.op.auditAction == store.ActionRemoveMember { // likewise, unless it is a remote worker, whose removal the state records
+		return nil
+	}
 	return c.record(c.op.auditAction, c.r.PathValue("name")+c.r.PathValue("id"), "")
 }
 

@@ -29,6 +29,7 @@ type Backend interface {
 	Events(index uint64, nth uint32) (events <-chan *orrerypb.Event, all bool, stop func())
 
 	// RoundTripper sends requests to [API.Members] of another member, which trusts their claims about the caller.
+	// To a remote worker, it sends them through a [WorkerScreen].
 	RoundTripper(member string) http.RoundTripper
 
 	// Leave makes this member leave the cluster once its running jobs have ended, or kills them if now is set. It

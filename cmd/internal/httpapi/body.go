@@ -122,12 +122,23 @@ func (m *progressBody) Read(p []byte) (int, error) {
 		err = fmt.Errorf("fewer than %d bytes arrived in %s", minProgress, stallTimeout)
 	case m.received >= minProgress, errors.Is(err, io.EOF):
 		m.received = 0
-		m.call.extendDeadline(writeTimeout) // the time to respond starts when the body ends
+		m.call.extendDeadline(m.call.op.timeToRespond()) // the time to respond starts when the body ends
 		if err == nil {
 			_ = http.NewResponseController(m.call.w).SetReadDeadline(time.Now().Add(stallTimeout))
 		}
 	}
 	return n, err
+}
+
+// restoreTimeout is the time to respond to a snapshot. That of a million jobs takes about a minute.
+const restoreTimeout = 15 * time.Minute
+
+// timeToRespond returns how long a request may take after its body.
+func (op *operation) timeToRespond() time.Duration {
+	if op.body == bodyStream {
+		return restoreTimeout
+	}
+	return writeTimeout
 }
 
 // slowBody reads a long body, extending the deadline as long as it makes progress.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
@@ -48,6 +49,7 @@ type call struct {
 	params commonParams
 
 	freshness gateway.Freshness
+	attention map[string][]api.Attention // of all jobs, once it is read: each page of a list needs it
 
 	requestBody *progressBody // the request body; nil: not read
 	errorText   string        // the error, for the audit log

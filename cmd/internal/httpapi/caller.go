@@ -18,6 +18,7 @@ type caller struct {
 	gateway.Caller
 	grants []*orrerypb.Grant // what the rights of a person come from
 	proxy  bool              // it may vouch for people
+	worker bool              // its token admits remote workers, and has no rights
 
 	token   auth.Hash // zero if it presented none
 	voucher auth.Hash // the token of its proxy, if that is one of the configuration

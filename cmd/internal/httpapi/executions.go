@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 var executionRoutes = []operation{{
@@ -73,11 +74,20 @@ var executionRoutes = []operation{{
 	method:   "GET",
 	path:     "/v1/executions/{id}",
 	id:       "getParts",
-	summary:  "an execution, with one part for each member that runs it",
+	summary:  "an execution, with one part for each member that runs it; one with items is a single element",
 	needs:    readScope,
 	common:   prettyRead,
 	response: typeOf[[]api.Execution](),
 	handler:  withParams(getParts),
+}, {
+	method:   "GET",
+	path:     "/v1/executions/{id}/items",
+	id:       "listItems",
+	summary:  "the items of an execution, or else its members; those that have failed come first",
+	needs:    readScope,
+	common:   prettyRead,
+	response: typeOf[[]api.Execution](),
+	handler:  withParams(listItems),
 }}
 
 type executionListParams struct {
@@ -86,7 +96,7 @@ type executionListParams struct {
 	Skipped *bool  `query:"skipped" doc:"include skipped executions; the default for the list of all jobs, with state, and for clients that accept application/problem+json"`
 	Waiting *bool  `query:"waiting" doc:"include executions that have not started or were cancelled before they did; same default"`
 	createdParams
-	Limit       *int              `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason, cause, search, date, key, by and param. The header X-Orrery-More has the value of before for the next page"`
+	Limit       *int              `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason, cause, search, date, key, by, param, items and item. The header X-Orrery-More has the value of before for the next page"`
 	Before      int               `query:"before" doc:"only executions older than this one"`
 	Archive     *bool             `query:"archive" doc:"with limit: continue in the archive where the state ends; the default"`
 	Member      string            `query:"member" doc:"only executions with an attempt on this member"`
@@ -97,6 +107,8 @@ type executionListParams struct {
 	Key         string            `query:"key" doc:"only the execution of the booking with this key, and its repairs"`
 	By          string            `query:"by" doc:"only executions that this person or token started, booked, retried or marked; ignores case"`
 	Params      map[string]string `query:"param" doc:"only executions with these values of parameters: param[name]=value. Secret values never match"`
+	Items       bool              `query:"items" doc:"list each item of an execution that has items, instead of the whole; state and member then select items"`
+	Item        string            `query:"item" doc:"list only the items of this name"`
 	OutputLimit int               `query:"output_size_limit" default:"2147483647" max:"2147483647" doc:"maximum bytes of output"`
 	listParams
 }
@@ -124,8 +136,8 @@ func listExecutions(c *call, job string, q executionListParams) error {
 	if q.Limit != nil {
 		return searchExecutions(c, filter, q)
 	}
-	if i := slices.Index([]bool{q.Search != "", q.Date != "", q.Key != "", q.By != "", len(q.Params) > 0}, true); i >= 0 {
-		return orrery.Invalidf("%s: expected limit too, such as limit=20", []string{"search", "date", "key", "by", "param"}[i])
+	if i := slices.Index([]bool{q.Search != "", q.Date != "", q.Key != "", q.By != "", len(q.Params) > 0, q.Items, q.Item != ""}, true); i >= 0 {
+		return orrery.Invalidf("%s: expected limit too, such as limit=20", []string{"search", "date", "key", "by", "param", "items", "item"}[i])
 	}
 	client, page := c.client(), runs.Page{Filter: filter, Range: q.page(), State: q.State, Sort: q.Sort, Ascending: !q.descending("DESC")}
 	all, total, err := runs.List(client, page)
@@ -154,7 +166,7 @@ func searchExecutions(c *call, filter runs.Filter, q executionListParams) error 
 	_ = states.UnmarshalText([]byte(q.State)) // never fails
 	list, err := runs.Search(c.client(), runs.Query{
 		Filter: filter, Limit: *q.Limit, Before: uint64(q.Before), Member: q.Member, Text: q.Search, States: states, Causes: q.Causes, Reasons: q.Reasons,
-		Date: q.Date, Key: q.Key, By: q.By, Params: q.Params, NoArchive: !valueOr(q.Archive, true),
+		Date: q.Date, Key: q.Key, By: q.By, Params: q.Params, Items: q.Items, Item: q.Item, NoArchive: !valueOr(q.Archive, true),
 	})
 	if list.More != 0 {
 		c.w.Header().Set(headerMore, strconv.FormatUint(list.More, 10))
@@ -199,15 +211,19 @@ func getExecution(c *call, q executionParams) error {
 	if err != nil {
 		return err
 	}
-	parts, err := runs.Describe(c.client(), record)
+	parts, err := runs.Describe(c.client(), record, c.r.PathValue("id"))
 	if err != nil {
 		return err
 	}
-	x := &parts[part]
+	x := &parts[0]
 	if x.OutputTruncated {
-		text, err := tailOf(c, x, q.OutputLimit)
-		if id := runs.AttemptOf(x); err != nil && !record.GetElsewhere() && part < len(record.GetSlots()) {
-			text, err = c.api.archivedTail(c.r.Context(), id, recordOf(record, id), q.OutputLimit)
+		var attempt *orrerypb.AttemptRecord
+		if !record.GetElsewhere() && part < len(record.GetSlots()) {
+			attempt = recordOf(record, runs.AttemptOf(x))
+		}
+		text, err := tailOf(c, x, attempt, q.OutputLimit)
+		if err != nil {
+			text, err = c.api.archivedTail(c.r.Context(), runs.AttemptOf(x), attempt, q.OutputLimit)
 		}
 		if err == nil {
 			runs.FillOutput(x, string(text), q.OutputLimit)
@@ -217,8 +233,11 @@ func getExecution(c *call, q executionParams) error {
 	return c.json(http.StatusOK, x)
 }
 
-// tailOf returns the last n bytes of an output, read from the member that ran the execution.
-func tailOf(c *call, x *api.Execution, n int) (text []byte, err error) {
+// tailOf returns the last n bytes of an output, read from the member that ran the execution. attempt may be nil.
+func tailOf(c *call, x *api.Execution, attempt *orrerypb.AttemptRecord, n int) (text []byte, err error) {
+	if attempt.GetAdmission() != 0 {
+		return (&remoteOutput{api: c.api, attempt: attempt}).tail(c.r.Context(), runs.AttemptOf(x), n)
+	}
 	if x.NodeName == c.api.self {
 		return c.api.backend.Spool().Tail(runs.AttemptOf(x), spool.Any, n)
 	}
@@ -235,4 +254,18 @@ func getParts(c *call, q executionParams) error {
 	parts, err := runs.Parts(c.client(), c.r.PathValue("id"))
 	fillOutputs(c, parts, q.OutputLimit)
 	return c.reply(parts, err)
+}
+
+type itemListParams struct {
+	States      commaList `query:"state" doc:"only those in one of these comma-separated states"`
+	Search      string    `query:"search" doc:"only those with this text in their name; ignores case"`
+	Limit       int       `query:"limit" default:"10000" max:"10000" doc:"return only the first; the header X-Total-Count has the number of all that match"`
+	OutputLimit int       `query:"output_size_limit" default:"1024" max:"256000" doc:"maximum bytes of each output; default 1024"`
+}
+
+func listItems(c *call, q itemListParams) error {
+	all, err := runs.Items(c.client(), c.r.PathValue("id"), runs.ItemQuery{States: q.States, Text: q.Search})
+	page := all[:min(len(all), q.Limit)]
+	fillOutputs(c, page, q.OutputLimit)
+	return c.replyList(page, len(all), err)
 }

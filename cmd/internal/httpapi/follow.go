@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"net/http"
 	"strings"
 	"time"
@@ -45,6 +46,12 @@ func followOutput(c *call, q outputParams, record *orrerypb.ExecutionRecord, slo
 		events.end(record, slot, api.EndEvent{})
 	case record.GetElsewhere():
 		events.endFromRecord(record, id, from, errRemoved)
+	case attempt.GetAdmission() != 0:
+		remote := &remoteOutput{api: c.api, attempt: attempt}
+		if err = follow(c.client(), remote, events, id, q.stream(), from); err != nil && !remote.received && attempt.GetEndedNs() > 0 {
+			events.endFromArchive(record, id, q.stream(), from, err)
+			err = nil
+		}
 	case member == c.api.self:
 		err = follow(c.client(), c.api.backend.Spool(), events, id, q.stream(), from)
 	default:
@@ -105,8 +112,13 @@ func relay(c *call, events *eventStream, member string) error {
 	}
 }
 
-// follow streams output of this member.
-func follow(c *gateway.Client, files Spool, events *eventStream, id orrery.AttemptID, stream spool.Stream, from position) error {
+// outputSource is a [Spool] or a [remoteOutput].
+type outputSource interface {
+	Follow(ctx context.Context, a orrery.AttemptID, stream spool.Stream, offset int64, each func(spool.Record) error) (spool.End, error)
+}
+
+// follow streams output of this member or of a remote worker.
+func follow(c *gateway.Client, files outputSource, events *eventStream, id orrery.AttemptID, stream spool.Stream, from position) error {
 	_ = events.begin()
 	out := &outputEvents{events: events, skip: from.skip}
 	for offset := from.offset; ; {
@@ -192,8 +204,10 @@ func (s *eventStream) endFromRecord(record *orrerypb.ExecutionRecord, id orrery.
 
 // end sends the last event.
 func (s *eventStream) end(record *orrerypb.ExecutionRecord, slot int, e api.EndEvent) {
-	if all := api.FromExecution(record); slot < len(all) {
+	if all := api.Slots(record); slot < len(all) {
 		e.Execution = &all[slot]
+	} else if slot == 0 {
+		e.Execution = &api.FromExecution(record)[0]
 	}
 	_ = s.send("end", endID, e)
 }

@@ -88,6 +88,9 @@ func toMember(c *call) (done bool, err error) {
 	if err != nil {
 		return true, err
 	}
+	if m.Remote != nil {
+		return true, orrery.Errorf(orrery.Conflict, "member %q is a remote worker, which has no state and no recording: expected another member", name)
+	}
 	if m.Status != api.MemberAlive {
 		return true, orrery.Errorf(orrery.Unavailable, "member %q is not alive", name)
 	}

@@ -147,6 +147,15 @@ func (g *Gate) authenticate(c *call) (who caller, err error) {
 
 // findToken returns the caller that has a token of the configuration or of the state, a login, or a pass.
 func (g *Gate) findToken(c *call, presented string) (caller, error) {
+	who, err := g.findAnyToken(c, presented)
+	if who.worker {
+		return caller{}, orrery.Errorf(orrery.Forbidden, "the token %q only admits remote workers: put it in a worker's connect-token-file, and call the API with a token of another role", who.Name)
+	}
+	return who, err
+}
+
+// findAnyToken is findToken that also accepts the token of remote workers.
+func (g *Gate) findAnyToken(c *call, presented string) (caller, error) {
 	if p, ok := g.sessions.openPass(presented); ok {
 		return g.holderOf(c, p)
 	}

@@ -5,10 +5,9 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"runtime"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -98,72 +97,41 @@ func listJobs(c *call, q jobListParams) error {
 	}
 	req.Description = strings.TrimSpace(q.Description)
 	req.Sort, req.Descending = cmp.Or(dkronSortFields[q.Sort], q.Sort), q.descending("ASC")
-	var texts listEncoder
-	defer texts.work.Wait() // also after an error: nothing outlives the request
-	read := texts.add
-	if q.Fields != nil { // some fields need the runs, which are read once all jobs are known
-		read = nil
-	}
-	if texts.encode, err = jobEncoder(c, client, q.Fields, nil); err != nil { // invalid fields
+	encode, err := jobEncoder(c, client, q.Fields, nil)
+	if err != nil { // invalid fields
 		return err
 	}
-	views, total, err := client.Jobs(req, q.page(), read)
-	if err != nil {
-		return err
-	}
-	if read == nil {
-		if texts.encode, err = jobEncoder(c, client, q.Fields, views); err != nil {
-			return err
+	out := listWriter{c: c}
+	defer out.wait() // also after an error: nothing outlives the request
+	var failed error
+	err = client.JobPages(req, q.page(), func(page []*orrerypb.JobView, total int) bool {
+		encode := encode
+		if out.total = total; q.Fields != nil { // some fields need the runs of these jobs
+			encode, failed = jobEncoder(c, client, q.Fields, page)
 		}
-	}
-	c.w.Header().Set("X-Total-Count", strconv.Itoa(total))
-	return c.jsonText(http.StatusOK, texts.list(views)...)
-}
-
-// listEncoder encodes pages of jobs concurrently, while further pages are read. Only encode must be set.
-type listEncoder struct {
-	encode func([]byte, *orrerypb.JobView) []byte
-	views  []*orrerypb.JobView // the jobs in pieces
-	pieces []*[]byte
-	work   sync.WaitGroup
-}
-
-// add starts to encode a page, which may repeat the last job of the previous one.
-func (t *listEncoder) add(page []*orrerypb.JobView) {
-	if n := len(t.views); n > 0 && len(page) > 0 && page[0].GetState().GetUid() == t.views[n-1].GetState().GetUid() {
-		page = page[1:]
-	}
-	if len(page) == 0 {
-		return
-	}
-	piece := new([]byte)
-	t.views, t.pieces = append(t.views, page...), append(t.pieces, piece)
-	t.work.Go(func() {
-		text := make([]byte, 0, len(page)*jobBytes)
-		for _, v := range page {
-			text = t.encode(append(text, ','), v)
+		if failed == nil && len(page) > 0 {
+			failed = out.add(func() []byte { return encodeJobs(page, encode) })
 		}
-		*piece = text
+		return failed == nil
 	})
+	if err = cmp.Or(err, failed); err != nil {
+		return err
+	}
+	return out.end()
 }
 
-// list returns the JSON list of views in pieces, to avoid copying a long one. If views differs from the pages that
-// were added, for example because the list changed while it was read, it encodes them again.
-func (t *listEncoder) list(views []*orrerypb.JobView) [][]byte {
-	if !slices.Equal(t.views, views) {
-		t.views, t.pieces = nil, nil
-		for page := range slices.Chunk(views, gateway.PageSize) {
-			t.add(page)
+// jobsPerTurn is how many jobs are encoded before other goroutines get the processor: a tenth of a millisecond. Go would
+// take it away after ten, and a start would wait that long at each actor.
+const jobsPerTurn = 25
+
+// encodeJobs returns some jobs as a JSON list.
+func encodeJobs(page []*orrerypb.JobView, encode func([]byte, *orrerypb.JobView) []byte) []byte {
+	text := make([]byte, 0, len(page)*jobBytes)
+	for i, v := range page {
+		if text = encode(append(text, ','), v); i%jobsPerTurn == jobsPerTurn-1 {
+			runtime.Gosched()
 		}
 	}
-	t.work.Wait()
-	if len(views) == 0 {
-		return [][]byte{[]byte("[]")}
-	}
-	var all [][]byte
-	for _, piece := range t.pieces {
-		all = append(all, *piece)
-	}
-	all[0][0] = '[' // in place of the first comma
-	return append(all, []byte("]"))
+	text[0] = '['
+	return append(text, ']')
 }

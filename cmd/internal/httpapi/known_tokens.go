@@ -79,7 +79,7 @@ func (g *Gate) lookUp(ctx context.Context, hash auth.Hash, latest bool) (caller,
 	}
 	who = caller{
 		Caller: gateway.Caller{Name: api.TokenName(token), Way: store.WayToken, ID: token.GetId(), Rights: wire.ToRights(grants)},
-		grants: grants, proxy: token.GetProxy(), token: hash, expires: wire.Time(token.GetExpiresNs()),
+		grants: grants, proxy: token.GetProxy(), worker: token.GetWorker(), token: hash, expires: wire.Time(token.GetExpiresNs()),
 	}
 	if token.GetScope() == "" {
 		who.Way, who.Person = store.WayLogin, token.GetAuthor().GetPerson()

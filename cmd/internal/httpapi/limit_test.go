@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -17,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // alone is a backend without a state.
@@ -95,6 +97,25 @@ func TestSlowUploads(t *testing.T) {
 			t.Errorf("%d bytes, and then nothing: %s", piece, answer)
 		}
 	}
+}
+
+// slowRestorer takes as long as the restore of a large state.
+type slowRestorer struct{ alone }
+
+func (slowRestorer) PlanRestore(ctx context.Context, r io.Reader) (store.Restoration, error) {
+	_, err := io.Copy(io.Discard, r)
+	time.Sleep(3 * writeTimeout)
+	return store.Restoration{}, errors.Join(err, ctx.Err())
+}
+
+func TestARestoreMayTakeMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := dial(t, New(slowRestorer{}, Options{}))
+		fmt.Fprint(conn, "POST /v1/snapshot:plan HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\nstate")
+		if response, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != http.StatusOK {
+			t.Errorf("%v, %v", response, err)
+		}
+	})
 }
 
 // An oversized upload gets its error, however slowly it arrives.

@@ -324,6 +324,7 @@ var cells = map[string]cell{
 	"searchOutput":     {path: "/v1/jobs/%-fails/executions/$id/output/matches?grep=.", prepare: failed},
 	"output":           {path: "/v1/jobs/%-fails/executions/$id/output", prepare: failed},
 	"getParts":         {path: "/v1/executions/$id", prepare: failed},
+	"listItems":        {path: "/v1/executions/$id/items", prepare: failed},
 	"why":              {path: "/v1/executions/$id/why", prepare: sending("POST", "/v1/jobs/%-waits", "")},
 	"cancelExecution":  {path: "/v1/jobs/%-waits/executions/$id/cancel", prepare: sending("POST", "/v1/jobs/%-waits", "")},
 	"releaseExecution": {path: "/v1/executions/$id/release", prepare: awaiting},
@@ -420,6 +421,9 @@ var plantedName = regexp.MustCompile(planted + `[\w-]*`)
 // must work; all else must be refused and change nothing; and nothing foreign appears in any answer.
 func TestMatrixOfRights(t *testing.T) {
 	w := newTeams(t)
+	foreign := w.workerToken(planted+"-site", "billing", planted)
+	w.admit(foreign, planted+"-up", nil)
+	w.disconnect(w.admit(foreign, planted+"-down", nil))
 	credentials, ids := w.credentials(), map[string]bool{}
 	for _, op := range httpapi.Operations() {
 		c, covered := cells[op.ID]

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -21,7 +22,7 @@ var memberRoutes = []operation{{
 	method:   "GET",
 	path:     "/v1/members",
 	id:       "members",
-	summary:  "all members",
+	summary:  "all members, except the remote workers of scopes that the caller cannot read",
 	needs:    readScope,
 	common:   prettyOnly,
 	response: typeOf[[]api.Member](),
@@ -84,7 +85,7 @@ var memberRoutes = []operation{{
 	method:      "DELETE",
 	path:        "/v1/members/{name}",
 	id:          "removeMember",
-	summary:     "remove a member that will not return",
+	summary:     "remove a member that will not return, or any remote worker",
 	needs:       adminCluster,
 	auditAction: store.ActionRemoveMember,
 	response:    typeOf[api.Member](),
@@ -190,9 +191,13 @@ func drain(c *call) error {
 		if m.Status != api.MemberAlive {
 			return orrery.Errorf(orrery.Conflict, "member %q is not alive: it gets no work anyway", name)
 		}
-		return forward(c, name, self+" is not "+name)
-	}
-	if err := c.api.backend.Drain(c.r.Context(), yes); err != nil {
+		if m.Remote == nil {
+			return forward(c, name, self+" is not "+name)
+		}
+		if err := (peers{c.api.backend}).drainWorker(c.r.Context(), name, c.r.Method); err != nil {
+			return err
+		}
+	} else if err := c.api.backend.Drain(c.r.Context(), yes); err != nil {
 		return err
 	}
 	if yes {
@@ -207,6 +212,21 @@ func drain(c *call) error {
 func removeMember(c *call) error {
 	name := c.r.PathValue("name")
 	m, unknown := c.api.member(name)
+	if unknown != nil || m.Remote != nil { // the list of members may lag behind the state
+		switch found, err := c.client().Workers(name); {
+		case len(found) > 0:
+			return c.reply(removed(m, name), c.client().RemoveWorker(found[0]))
+		case m.Remote != nil && err != nil:
+			return err
+		case m.Remote != nil:
+			return orrery.Errorf(orrery.NotFound, "no member %q", name)
+		}
+	}
+	if !c.who.Forwarded {
+		if err := c.record(c.op.auditAction, name, ""); err != nil {
+			return err
+		}
+	}
 	if unknown == nil && m.Status == api.MemberAlive {
 		return orrery.Errorf(orrery.Conflict, "member %q is alive: ask it to leave", name)
 	}
@@ -223,12 +243,21 @@ func removeMember(c *call) error {
 		}
 	}
 	if unknown != nil {
-		return c.json(http.StatusOK, api.Member{Name: name, ID: name, Server: true, Tags: map[string]string{}, Status: api.MemberLeft, StatusText: "left"})
+		return c.json(http.StatusOK, removed(api.Member{Server: true}, name))
 	}
 	if err := c.api.backend.Remove(c.r.Context(), name); err != nil {
 		return err
 	}
 	return c.json(http.StatusOK, m)
+}
+
+// removed completes what is known of a member that has been removed.
+func removed(m api.Member, name string) api.Member {
+	if m.Name, m.ID = name, name; m.Tags == nil {
+		m.Tags = map[string]string{}
+	}
+	m.SetStatus(actors.MemberLeft)
+	return m
 }
 
 func showRecording(c *call) error {

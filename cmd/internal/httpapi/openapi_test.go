@@ -31,7 +31,7 @@ func TestThePublishedSchemasAreOpenAndPlain(t *testing.T) {
 	}](newWorld(t).a.ask("GET", "/openapi.json", "").want(200, `"openapi":"3.1.0"`))
 	for part, want := range map[string]int{
 		`"additionalProperties":false`: 0, `"enum":`: 0, `"oneOf":`: 0,
-		`"anyOf":`: 3, // amounts are numbers or sizes: capacity, uses and quotas
+		`"anyOf":`: 5, // a number or something else: capacity, uses, quotas, parallel and each
 		`known values: [\"failure\",\"recovery\",\"missed\",\"slow\",\"late\"]`: 2, `known values: [\"one\",\"all\"]`: 1,
 	} {
 		if got := strings.Count(string(doc.Components.Schemas), part); got != want {
@@ -187,6 +187,8 @@ func (w *typeWriter) name(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[api.Time]():
 		return "string | null"
+	case t == reflect.TypeFor[api.Each]():
+		return "number | Record<string, unknown>"
 	case t == reflect.TypeFor[time.Time](), t.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
 		return "string"
 	}

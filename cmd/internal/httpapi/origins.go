@@ -42,7 +42,7 @@ func (g *Gate) isOwnHost(host string) bool {
 		}
 	}
 	for _, m := range g.backend.Members() {
-		if strings.EqualFold(m.Name, host) {
+		if m.Remote == nil && strings.EqualFold(m.Name, host) { // a remote worker may call itself anything
 			return true
 		}
 	}

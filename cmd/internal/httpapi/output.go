@@ -61,6 +61,9 @@ func showOutput(c *call, q outputParams) error {
 	if err != nil {
 		return err
 	}
+	if n := len(record.GetSlots()); n > 1 && api.HasItems(record) && !runs.NamesPart(c.r.PathValue("id")) {
+		return orrery.Invalidf("execution %d has %d items, each with its own output: expected one of %[1]d.0 to %[1]d.%[3]d", record.GetId(), n, n-1)
+	}
 	if q.Follow {
 		return followOutput(c, q, record, slot)
 	}
@@ -73,6 +76,9 @@ func showOutput(c *call, q outputParams) error {
 	}
 	if record.GetElsewhere() {
 		return serveStored(c, q, attempt, errRemoved)
+	}
+	if attempt.GetAdmission() != 0 {
+		return (&remoteOutput{api: c.api, attempt: attempt}).serve(c, q, id)
 	}
 	if member := attempt.GetMember(); member != c.api.self {
 		err := forward(c, member, "the output is on "+member)
@@ -117,7 +123,7 @@ func recordOf(record *orrerypb.ExecutionRecord, id orrery.AttemptID) *orrerypb.A
 // explainUnavailable explains why a member cannot provide an output.
 func explainUnavailable(members []api.Member, member string, err error) error {
 	for _, m := range members {
-		if m.Name == member && m.Status != api.MemberLeft {
+		if m.Name == member && m.Status != api.MemberLeft && m.Remote == nil {
 			return err
 		}
 	}
@@ -225,10 +231,13 @@ func (memoryOutput) Position(at int64) (offset, skip int64) { return 0, at }
 
 func (memoryOutput) Of() (stream spool.Stream, at time.Time) { return spool.Stdout, at }
 
+// notKeptPhrase is the only warning that members accept from a remote worker, so it must not change.
+const notKeptPhrase = "the end of the output was not kept: it was too long, or the disk was full"
+
 // serveOutput responds with an output or the requested range of it.
 func serveOutput(c *call, q outputParams, t outputSnapshot) error {
 	if text, is := t.(*spool.Text); is && text.Truncated() && (q.Records || q.search != nil) {
-		c.warn("the end of the output was not kept: it was too long, or the disk was full")
+		c.warn(notKeptPhrase)
 	}
 	if q.search != nil {
 		return q.search.serve(c, t)

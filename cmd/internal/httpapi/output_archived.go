@@ -6,13 +6,14 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // ArchivedOutput is [offload.Reader.Open].
-type ArchivedOutput func(ctx context.Context, member string, a orrery.AttemptID, tail []byte) (*offload.Output, error)
+type ArchivedOutput func(ctx context.Context, on offload.Origin, a orrery.AttemptID, tail []byte) (*offload.Output, error)
 
 // archivedOutput opens the archive's copy of an output that its member cannot provide, for a reason. The caller has
 // read the attempt's record, and so may read its output. If there is no copy, or the record has all output, the error
@@ -23,11 +24,11 @@ func (a *API) archivedOutput(ctx context.Context, id orrery.AttemptID, attempt *
 	if a.opts.ArchivedOutput == nil || attempt == nil || missing == nil && !offload.MayLackOutput(orrery.Reason(result.GetReason())) {
 		return nil, why
 	}
-	copied, err := a.opts.ArchivedOutput(ctx, attempt.GetMember(), id, tail)
+	copied, err := a.opts.ArchivedOutput(ctx, offload.Origin{Member: attempt.GetMember(), Admission: attempt.GetAdmission()}, id, tail)
 	switch {
 	case err == nil:
 		return copied, nil
-	case errors.Is(err, offload.ErrNoArchive):
+	case errors.Is(err, archive.ErrNoArchive):
 		return nil, why
 	case orrery.CodeOf(err) == orrery.NotFound:
 		return nil, orrery.Errorf(orrery.CodeOf(why), "%v, and %v", why, err)

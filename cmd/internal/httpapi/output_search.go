@@ -35,6 +35,8 @@ const (
 	// from its jobs. Further ones wait.
 	maxLongSearches = 2
 	shortOutput     = 256 << 10
+
+	maxMatchedLines = 10_000 // the highest limit
 )
 
 type searchParams struct {

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
@@ -86,6 +87,9 @@ func (p peers) Attention(c *gateway.Client, member, job string) ([]api.Attention
 	return readJSON[[]api.Attention](p, c, member, "/v1/attention?"+url.Values{"job": {job}}.Encode())
 }
 
+// maxHealthBytes limits a member's health, which has some hundred bytes.
+const maxHealthBytes = 64 << 10
+
 func (p peers) Liveness(ctx context.Context, member string) (h api.Health, err error) {
 	response, err := p.get(ctx, member, "/health/live", nil)
 	if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.Expired {
@@ -94,8 +98,29 @@ func (p peers) Liveness(ctx context.Context, member string) (h api.Health, err e
 		return h, err
 	}
 	defer response.Body.Close()
-	_ = json.NewDecoder(response.Body).Decode(&h) // any response proves that it is alive
+	_ = json.NewDecoder(io.LimitReader(response.Body, maxHealthBytes)).Decode(&h) // any response proves that it is alive
 	return h, nil
+}
+
+// workerTimeout is how long a remote worker may take to store that it is drained.
+const workerTimeout = 10 * time.Second
+
+// drainWorker repeats a request to drain on a remote worker. Unlike [forward], it tells the worker nothing about the
+// caller, and the caller nothing that the worker has written.
+func (p peers) drainWorker(ctx context.Context, name, method string) error {
+	ctx, cancel := context.WithTimeout(ctx, workerTimeout)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, method, "http://member/v1/members/"+url.PathEscape(name)+"/drain", nil)
+	if err != nil {
+		return err
+	}
+	if response, err := p.backend.RoundTripper(name).RoundTrip(r); err == nil {
+		defer response.Body.Close()
+		if response.StatusCode < http.StatusMultipleChoices {
+			return nil
+		}
+	}
+	return orrery.Errorf(orrery.Unknown, "remote worker %s did not confirm: see its log; orrery pause --members TAG=VALUE and orrery member delete work without its help", name)
 }
 
 // members returns the leader's list of members, which has their resources, or else this member's.

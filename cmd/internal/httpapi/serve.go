@@ -36,10 +36,6 @@ func (a *API) Members() http.Handler {
 			_ = json.NewEncoder(w).Encode(a.opts.Withheld) // fails only if the other member disconnected
 			return
 		}
-		if r.URL.Path == archivedRowsPath {
-			a.serveArchivedRows(w, r)
-			return
-		}
 		a.serve(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, forwardedCaller(r.Header))))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -59,7 +60,7 @@ const defaultTokenLife = 90 * 24 * time.Hour
 
 func listTokens(c *call) error {
 	client := c.client()
-	all, err := client.Tokens()
+	all, err := client.TokensWithWorkers()
 	if err == nil {
 		client.ReportIndex()
 	}
@@ -71,7 +72,7 @@ func createToken(c *call) error {
 	if err := c.decodeBody(&sent); err != nil {
 		return err
 	}
-	role, proxy, err := auth.ParseRole(sent.Role)
+	role, proxy, err := roleOf(sent)
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func createToken(c *call) error {
 		}
 	}
 	token, secret := &orrerypb.TokenRecord{
-		Name: sent.Name, Scope: cmp.Or(sent.Scope, orrery.AllScopes), Role: uint32(role), Proxy: proxy,
+		Name: sent.Name, Scope: cmp.Or(sent.Scope, orrery.AllScopes), Role: uint32(role), Proxy: proxy, Worker: sent.Role == api.RoleWorker, Tags: sent.Tags,
 		ExpiresNs: wire.Nanos(time.Now().Add(min(cmp.Or(time.Duration(sent.Expires), defaultTokenLife), 2*orrery.MaxTokenLife)).Truncate(time.Second)),
 	}, ""
 	if sent.Hash == "" {
@@ -95,9 +96,25 @@ func createToken(c *call) error {
 	if err != nil {
 		return err
 	}
+	if token.Worker {
+		plan.WarnOfNamedTags(c.client(), created)
+	}
 	created.Token = secret
 	c.w.Header().Set("Cache-Control", "no-store")
 	return c.json(http.StatusCreated, created)
+}
+
+// roleOf is [auth.ParseRole] for a token of the cluster, which may be one for remote workers. That has no role in the API.
+func roleOf(sent api.TokenRequest) (role orrery.Role, proxy bool, err error) {
+	if sent.Role == api.RoleWorker {
+		return orrery.RoleNone, false, orrery.CheckWorkerTags(sent.Tags)
+	}
+	if role, proxy, err = auth.ParseRole(sent.Role); err != nil {
+		err = orrery.Invalidf("%v; or worker", err)
+	} else if len(sent.Tags) > 0 {
+		err = orrery.Invalidf("tags: only for the role worker, not for %s", sent.Role)
+	}
+	return role, proxy, err
 }
 
 func revokeToken(c *call) error {

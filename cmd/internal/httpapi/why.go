@@ -5,6 +5,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 )
 
 var whyRoutes = []operation{{
@@ -28,7 +29,7 @@ var whyRoutes = []operation{{
 }}
 
 func explainExecution(c *call) error {
-	id, _, err := api.ParseExecutionID(c.r.PathValue("id"))
+	id, slot, err := api.ParseExecutionID(c.r.PathValue("id"))
 	if err != nil {
 		return err
 	}
@@ -39,6 +40,9 @@ func explainExecution(c *call) error {
 	cluster, err := clusterOf(c)
 	if err != nil {
 		return err
+	}
+	if api.HasItems(record) && runs.NamesPart(c.r.PathValue("id")) {
+		return c.reply(cluster.Item(record, slot))
 	}
 	return c.reply(cluster.Execution(record))
 }

@@ -49,6 +49,8 @@ type world struct {
 	started []*orrerypb.RunAttempt // only those with parameters
 	calls   []string               // of Admin and Snapshots
 
+	workers []*remoteWorker // guarded by mu
+
 	a, b *member
 }
 
@@ -78,6 +80,8 @@ type member struct {
 
 	// former is the number of further requests that reach a server of an older release.
 	former int
+
+	groupsNoJobs bool // the servers do not know the request for schedules
 
 	// terse means that the leader's release responds to a write without the job.
 	terse bool
@@ -192,6 +196,9 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 		m.former--
 		r = &orrerypb.Request{} // an older release ignores unknown fields
 	}
+	if m.groupsNoJobs && r.GetSchedules() != nil {
+		r = &orrerypb.Request{}
+	}
 	if before := m.before; before != nil && !read && !actors.IsLocalRead(r) {
 		m.before = nil
 		before()
@@ -212,11 +219,11 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 func (m *member) Members() []api.Member {
 	tags := map[string]string{}
 	maps.Copy(tags, m.tags)
-	return []api.Member{
+	return append([]api.Member{
 		{Name: "a", ID: "a", Addr: "127.0.0.1", Port: 8946, Status: 1, StatusText: "alive", Server: true, Tags: tags, Executors: []string{"http", "shell"}},
 		{Name: "b", ID: "b", Addr: "127.0.0.1", Port: 8947, Status: 1, StatusText: "alive", Tags: map[string]string{}, Executors: []string{"grpc"}},
 		{Name: "gone", ID: "gone", Addr: "127.0.0.1", Port: 8948, Status: 4, StatusText: "failed", Server: true, Tags: map[string]string{}, Executors: []string{"magic"}},
-	}
+	}, m.remoteMembers()...)
 }
 func (m *member) Leader() string { return "a" }
 func (m *member) Ready() error   { return m.ready }
@@ -241,6 +248,9 @@ func (m *member) Events(index uint64, nth uint32) (<-chan *orrerypb.Event, bool,
 	return l.C, all, l.Close
 }
 func (m *member) RoundTripper(name string) http.RoundTripper {
+	if worker := m.remoteWorker(name); worker != nil {
+		return worker
+	}
 	other := map[string]*member{"a": m.a, "b": m.b}[name]
 	return roundTripper(func(r *http.Request) (*http.Response, error) {
 		if other == nil {

@@ -20,13 +20,14 @@ type responseWriter struct {
 	code        int
 	acceptsGzip bool // the client accepts gzip
 	head        bool // the request's method is HEAD
+	long        bool // see beginLong
 
 	gzip      *gzip.Writer // nil: the response is not compressed
 	remaining int64        // bytes of the announced length that are still to be written
 }
 
 // maxUncompressed is the size up to which a response is not compressed, since it fits in one packet anyway. Nor are
-// responses without a length: they are streams or already compressed.
+// most responses without a length: they are streams or already compressed.
 const maxUncompressed = 1 << 10
 
 // maxCompressors limits the number of responses compressed at once, each of which takes about a megabyte until
@@ -55,6 +56,13 @@ func (w *responseWriter) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
+// beginLong begins a successful response that is worth compressing, although its length is not known. Its handler must
+// not return without an error unless it is complete.
+func (w *responseWriter) beginLong() {
+	w.long = true
+	w.WriteHeader(http.StatusOK)
+}
+
 // shouldCompress reports whether to compress the response. One with an ETag is left alone, since compression would
 // have to change the ETag, which clients send back in conditions.
 func (w *responseWriter) shouldCompress() (length int64, ok bool) {
@@ -62,7 +70,7 @@ func (w *responseWriter) shouldCompress() (length int64, ok bool) {
 	length, _ = strconv.ParseInt(h.Get("Content-Length"), 10, 64) // 0 if unknown
 	kind, _, _ := strings.Cut(h.Get("Content-Type"), ";")
 	isText := strings.HasPrefix(kind, "text/") || strings.Contains(kind, "json") || strings.Contains(kind, "yaml")
-	return length, length > maxUncompressed && w.code < 300 && w.code != http.StatusPartialContent &&
+	return length, (length > maxUncompressed || w.long) && w.code < 300 && w.code != http.StatusPartialContent &&
 		isText && h.Get("ETag") == "" && h.Get("Content-Encoding") == ""
 }
 
@@ -111,7 +119,7 @@ func (w *responseWriter) FlushError() error {
 // end completes the response. If it is shorter than announced, end aborts the connection, so the client
 // notices that it is incomplete.
 func (w *responseWriter) end() {
-	if w.gzip != nil && (w.remaining != 0 || w.gzip.Close() != nil) {
+	if w.gzip != nil && (w.remaining != 0 && !w.long || w.gzip.Close() != nil) {
 		panic(http.ErrAbortHandler)
 	}
 }

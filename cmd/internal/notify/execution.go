@@ -1,10 +1,13 @@
 package notify
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -44,8 +47,14 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 			e.Output, e.ExitCode = string(last.GetResult().GetOutput()), int(last.GetResult().GetExitCode())
 		}
 	}
-	if outcome != orrery.OutcomeNone && len(record.GetSlots()) > 1 {
+	switch {
+	case outcome == orrery.OutcomeNone:
+	case api.HasItems(record):
+		e.Members, e.Output = outcomesOfItems(record), outputOf(record, outcome)
+	case len(record.GetSlots()) > 1:
 		e.Members, e.Output = outcomesByMember(record), outputOf(record, outcome)
+	case record.GetProblem() != "":
+		e.Output = record.GetProblem()
 	}
 	if e.ExitCode == 0 && !e.Success && e.Kind != store.NotificationBefore {
 		e.ExitCode = unknownExit
@@ -120,6 +129,9 @@ func dkronReport(e orrery.Notice, record *orrerypb.ExecutionRecord) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Executed: %s\nReporting node: %s\nStart time: %s\nEnd time: %s\nSuccess: %t\nNode: %s\nOutput: %s\nExecution group: %d\n",
 		e.JobName, e.ReportingNode, e.StartTime, e.FinishedAt, e.Success, e.NodeName, e.Output, e.Execution)
+	if api.HasItems(record) { // a line for each would be too many
+		return b.String() + "\t" + e.Members + "\n"
+	}
 	for _, slot := range record.GetSlots() {
 		last := lastAttempt(slot)
 		if last == nil {
@@ -168,6 +180,15 @@ func outcomesByMember(record *orrerypb.ExecutionRecord) string {
 	return strings.Join(ends, "; ")
 }
 
+// outcomesOfItems is outcomesByMember for an execution with items. It names only the first that have failed.
+func outcomesOfItems(record *orrerypb.ExecutionRecord) string {
+	p := api.ProgressOf(record)
+	if names := p.NameFailures(len(p.Failures)); names != "" {
+		return p.Text + "; failed: " + names
+	}
+	return p.Text
+}
+
 func withOutcome(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) (slots []*orrerypb.SlotRecord) {
 	for _, slot := range record.GetSlots() {
 		if slot.GetOutcome() == uint32(outcome) {
@@ -180,8 +201,15 @@ func withOutcome(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) (slot
 // maxPartsExplained is how many parts [explain.FromRecord] explains one by one.
 const maxPartsExplained = 4
 
-// countMembers says how many members share the execution's outcome, or "" if only one does.
+// countMembers says how many members or items share the execution's outcome, or "" if only one member does.
 func countMembers(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
+	if api.HasItems(record) {
+		p := api.ProgressOf(record)
+		if p.Failed > 0 && outcome != orrery.OutcomeCancelled {
+			return fmt.Sprintf("%d of %s", p.Failed, check.Plural(p.Total, p.Of))
+		}
+		return check.Plural(p.Total, p.Of)
+	}
 	alike, all := len(withOutcome(record, outcome)), len(record.GetSlots())
 	if alike < 2 {
 		return ""
@@ -217,12 +245,12 @@ func lastAttempt(slot *orrerypb.SlotRecord) *orrerypb.AttemptRecord {
 const maxOutputs = 16
 
 // outputOf returns the output of the parts that share the execution's outcome. If there are several,
-// each is headed by its member's name.
+// each is headed by the name of its item or member.
 func outputOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
 	var names, outputs []string
-	for _, slot := range withOutcome(record, outcome) {
-		if output := lastAttempt(slot).GetResult().GetOutput(); len(output) > 0 {
-			names, outputs = append(names, slot.GetMember()), append(outputs, string(output))
+	for i, slot := range record.GetSlots() {
+		if output := lastAttempt(slot).GetResult().GetOutput(); len(output) > 0 && slot.GetOutcome() == uint32(outcome) {
+			names, outputs = append(names, cmp.Or(api.ShortItem(api.ItemName(record, i)), slot.GetMember())), append(outputs, string(output))
 		}
 	}
 	if len(outputs) < 2 {
@@ -233,7 +261,7 @@ func outputOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
 		fmt.Fprintf(&all, "%s:\n%s\n\n", names[i], strings.TrimRight(output, "\n"))
 	}
 	if left := len(outputs) - maxOutputs; left > 0 {
-		fmt.Fprintf(&all, "and the output of %d more members", left)
+		fmt.Fprintf(&all, "and the output of %d more %ss", left, api.ProgressOf(record).Of)
 	}
 	return strings.TrimRight(all.String(), "\n")
 }

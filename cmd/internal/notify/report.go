@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
@@ -80,7 +81,7 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 		r.why = whyLate(r.Notice, n.GetForecast())
 	default:
 		r.why = whyOf(record, then)
-		if r.Members != "" && (r.why == "" || len(record.GetSlots()) > maxPartsExplained) {
+		if r.Members != "" && !api.HasItems(record) && (r.why == "" || len(record.GetSlots()) > maxPartsExplained) {
 			r.why = "It " + r.Members + "."
 		}
 		r.memberCount = countMembers(record, orrery.Outcome(n.GetOutcome()))
@@ -168,7 +169,7 @@ func whyLate(n orrery.Notice, f *orrerypb.Forecast) string {
 // whyOf explains how an execution ended, if its record still says.
 func whyOf(record *orrerypb.ExecutionRecord, job orrery.Job) string {
 	noAttempts := func(slot *orrerypb.SlotRecord) bool { return len(slot.GetAttempts()) == 0 }
-	if record == nil || slices.ContainsFunc(record.GetSlots(), noAttempts) {
+	if record == nil || !api.HasItems(record) && slices.ContainsFunc(record.GetSlots(), noAttempts) {
 		return ""
 	}
 	return explain.FromRecord(record, job).Text

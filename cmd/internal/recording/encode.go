@@ -25,8 +25,8 @@ import (
 // pointers stay shared. An actor's ports and the functions that stop its timers are not data: they are omitted, and
 // the reader substitutes them. A job's definition is rebuilt from its record.
 
-// errSnapshot means that the log is reading a snapshot of the state, which cannot be saved
-// halfway.
+// errSnapshot means that the log is reading a snapshot of the state, or a long read is in progress. Neither can be
+// saved halfway.
 var errSnapshot = errors.New("a snapshot is being read")
 
 // ports are the types of an actor's interfaces to the world.
@@ -59,7 +59,7 @@ func formOf(t reflect.Type) form {
 			}
 		}
 		switch {
-		case t == reflect.TypeFor[*store.Snapshot]():
+		case t == reflect.TypeFor[*store.Snapshot](), t == reflect.TypeFor[*store.Reading]():
 			return asSnapshot
 		case t == reflect.TypeFor[*store.Definition]():
 			return asDefinition

@@ -25,8 +25,8 @@ var maskedFields = map[protoreflect.FullName]bool{
 	"orrery.v1.Webhook.url": true, "orrery.v1.Webhook.headers": true, "orrery.v1.Webhook.payload": true,
 	"orrery.v1.Result.output": true, "orrery.v1.Parent.output": true, "orrery.v1.PingRequest.output": true,
 	"orrery.v1.RunAttempt.secrets": true, "orrery.v1.Notification.secrets": true, "orrery.v1.PutSecret.sealed": true, "orrery.v1.SecretRecord.sealed": true,
-	"orrery.v1.SecretView.sealed": true, "orrery.v1.Values.sealed": true, "orrery.v1.JobTrigger.options": true, "orrery.v1.WatchedTrigger.secrets": true,
-	"orrery.v1.Scope.notify": true, "orrery.v1.Body.content": true,
+	"orrery.v1.SecretView.sealed": true, "orrery.v1.Values.sealed": true, "orrery.v1.WatchedTrigger.secrets": true,
+	"orrery.v1.Scope.notify": true, "orrery.v1.Body.content": true, "orrery.v1.ExpectedCalls.options": true,
 	"orrery.v1.Handed.output": true, "orrery.v1.Handed.stdout": true, "orrery.v1.Handed.sealed": true, "orrery.v1.Parent.stdout": true,
 	"orrery.v1.Value.value": true, "orrery.v1.Repair.sealed": true, "orrery.v1.ExecutionRecord.sealed_results": true,
 }
@@ -66,6 +66,13 @@ func maskOption(name string, b []byte) {
 	}
 }
 
+// maskTrigger is maskOption, but keeps the pattern of files. Decisions match it against paths, which are not masked.
+func maskTrigger(name string, b []byte) {
+	if name != orrery.TriggerFile {
+		maskOption(name, b)
+	}
+}
+
 // maskNote masks the metadata and labels that the API redacts for users who may not see secrets.
 func maskNote(name string, b []byte) {
 	if text := string(b); orrery.RedactNamed(name, text) != text {
@@ -85,7 +92,7 @@ func maskerOf(in, name string) masker {
 		}
 	case "orrery.Trigger":
 		if name == "Options" {
-			return maskOption
+			return maskTrigger
 		}
 	case "orrery.Result":
 		if name == "Output" {
@@ -181,6 +188,8 @@ func maskProto(b []byte, desc protoreflect.MessageDescriptor) {
 		}
 		b = b[n:]
 		switch {
+		case field.FullName() == "orrery.v1.JobTrigger.options":
+			maskPair(value, maskTrigger)
 		case maskedFields[field.FullName()] && field.IsMap():
 			maskPair(value, maskOption)
 		case maybeSecretFields[field.FullName()]:

@@ -39,7 +39,8 @@ func TestMaskCoversJobs(t *testing.T) {
 	command := func(config map[string]string, url, output, sealed string) *orrerypb.Entry {
 		job := &orrerypb.Job{
 			Name: "backup", ExecutorConfig: config, Metadata: map[string]string{"team": "a", "password": output}, Labels: map[string]string{"token": output}, Processors: map[string]*orrerypb.Processor{"syslog": {Config: map[string]string{"to": url}}},
-			Notify: &orrerypb.Notify{After: &orrerypb.Webhook{Url: url, Headers: map[string]string{"X": url}}},
+			Triggers: []*orrerypb.JobTrigger{{Options: map[string]string{"file": "/in/*.csv"}}, {Options: map[string]string{"url": url}}},
+			Notify:   &orrerypb.Notify{After: &orrerypb.Webhook{Url: url, Headers: map[string]string{"X": url}}},
 		}
 		done := &orrerypb.FinishItem{Result: &orrerypb.Result{Output: []byte(output), Reason: "exit"}}
 		return &orrerypb.Entry{Commands: []*orrerypb.Command{
@@ -131,5 +132,14 @@ func TestMaskKeepsTheSecretsOfAJob(t *testing.T) {
 		if got := job.SecretNames(); !slices.Equal(got, []string{"db"}) {
 			t.Errorf("%s is masked as %s, which names the secrets %q", env, masked, got)
 		}
+	}
+}
+
+func TestMaskCoversTheHostsOfABurst(t *testing.T) {
+	calls := &orrerypb.ExpectedCalls{Options: map[string]string{"url": "https://shop"}}
+	b, _ := proto.Marshal(calls)
+	maskProto(b, calls.ProtoReflect().Descriptor())
+	if err := proto.Unmarshal(b, calls); err != nil || calls.Options["url"] != "https://xxxx" {
+		t.Errorf("masked: %v, %v", calls, err)
 	}
 }

@@ -349,8 +349,8 @@ func (r *Recorder) begin() {
 }
 
 // ErrBusy means that no checkpoint is possible now, because the log is reading a snapshot of
-// the state.
-var ErrBusy = errors.New("cannot take a checkpoint while the log reads a snapshot")
+// the state, or a long read is in progress.
+var ErrBusy = errors.New("cannot take a checkpoint while the state is being read")
 
 // pieceSize is how much state is read between two messages to the Store: about a millisecond's work.
 const pieceSize = 256 << 10

@@ -175,7 +175,7 @@ func TestEachMessageOfRabbitMQHasOneKey_long(t *testing.T) {
 	eachMessageHasOneKey(t, rabbitMQBroker)
 }
 
-// The member dies with the third message in its hands, and the broker with the sixth.
+// The member dies with the third message in its hands, and the broker restarts with the sixth.
 func eachMessageHasOneKey(t *testing.T, start func(*testing.T) testBroker) {
 	t.Parallel()
 	b, m := start(t), newMember(t)

@@ -98,7 +98,7 @@ export interface AuditRow {
   /** the provider's iss and sub, joined by #; unlike a name, it never changes */
   person?: string;
   /** how the caller was authenticated */
-  way?: "login" | "token" | "pipeline" | "proxy" | "configuration" | "key" | "anonymous";
+  way?: "login" | "token" | "pipeline" | "proxy" | "configuration" | "key" | "worker" | "anonymous";
   /** scope of what was changed */
   scope?: string;
   /** client address */
@@ -542,7 +542,7 @@ export interface Exchanged {
 }
 
 export interface Execution {
-  /** execution number, followed by a dot and the slot if it runs on several members */
+  /** execution number, followed by a dot and the slot for one of several members, or for an item */
   id: string;
   job_name: string;
   /** 0001-01-01T00:00:00Z if not started */
@@ -588,7 +588,7 @@ export interface Execution {
   /** version of the job that it runs; it follows edits until it has members */
   job_version?: number;
   /** the condition that it waits for */
-  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping";
+  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping" | "turn";
   /** with the wait wait_for: the jobs that have not ended as required on its date */
   awaits?: Array<string>;
   /** the wait in words */
@@ -618,6 +618,12 @@ export interface Execution {
   by?: string;
   /** pause that holds or skipped it, or that its failure began */
   pause?: string;
+  /** set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts */
+  progress?: Progress | null;
+  /** set if this element is one of those items: its text, or the name of its member */
+  item?: string;
+  /** what is wrong with its list or its values, if that has kept all items from starting */
+  problem?: string;
 }
 
 export interface ExecutionDigest {
@@ -643,6 +649,15 @@ export interface FailedJob {
   recent?: Array<Run>;
   /** current streak of failures; only in an overview */
   failing?: Streak | null;
+}
+
+export interface Failure {
+  /** such as 17.3 */
+  id: string;
+  /** of the item, shortened */
+  name: string;
+  /** such as 'exit code 3' */
+  ending: string;
 }
 
 export interface Failures {
@@ -808,6 +823,12 @@ export interface Job {
   for_date?: "same" | "previous" | "next";
   /** run on one matching member or on all of them */
   targets?: "one" | "all";
+  /** do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter */
+  each?: number | Record<string, unknown> | null;
+  /** how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. Default: all */
+  parallel?: string;
+  /** start no more items or members of a run once this many have failed; 0 is never */
+  stop_after?: number;
   /** if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it */
   overlap?: "allow" | "skip" | "queue" | "replace";
   /** maximum number of waiting executions with overlap queue; 0 means overlap skip */
@@ -956,7 +977,7 @@ export interface Member {
   incarnation: number;
   /** executors that the member offers */
   executors?: Array<string>;
-  /** number of jobs that can run here concurrently; an HTTP call counts as 1/32; 0 is unknown */
+  /** number of jobs that can run here concurrently; an HTTP call counts as 1/32 or less; 0 is unknown */
   slots?: number;
   version?: string;
   /** what it has besides slots; only the leader knows */
@@ -965,6 +986,8 @@ export interface Member {
   run_as?: string;
   /** its release runs no job with parameters or in a defined scope; only the leader knows */
   outdated?: boolean;
+  /** only for a remote worker, which has no address */
+  remote?: RemoteWorker | null;
 }
 
 export interface MemberWhy {
@@ -1170,7 +1193,7 @@ export interface Overview {
   /** source of this status: the leader, if reachable */
   member: string;
   /** what each problem is about, in the same order; older releases send none */
-  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope")[];
+  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
   /** the problems that do not repeat attention */
   other_problems?: Array<string>;
   /** empty if this member knows no leader */
@@ -1247,7 +1270,7 @@ export interface Param {
   choices?: Array<string>;
   /** without it, a value is required; '""' makes any type optional */
   default?: string | null;
-  /** path to the value in a call, a message or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name */
+  /** path to the value in a call, a message, the item of each or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name */
   from?: string;
   /** encrypt the value, and mask it wherever it is shown */
   secret?: boolean;
@@ -1306,6 +1329,26 @@ export interface Problem {
   errors?: Array<Mistake>;
   /** offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown */
   at?: number | null;
+}
+
+export interface Progress {
+  /** the counts in words, such as '9 of 12 items succeeded, 3 failed' */
+  text: string;
+  /** what is counted */
+  of: "item" | "member";
+  total: number;
+  succeeded: number;
+  /** failed or were lost, with no retry left */
+  failed: number;
+  /** run, or wait to retry */
+  running: number;
+  /** wait for their turn, a member or resources */
+  waiting: number;
+  cancelled: number;
+  /** ended without an attempt, as after stop_after */
+  not_started: number;
+  /** the first 10 that failed; absent in lists */
+  failures?: Array<Failure>;
 }
 
 export interface Provider {
@@ -1554,6 +1597,18 @@ export interface RehearsedSpan {
   share: number;
 }
 
+export interface RemoteWorker {
+  /** identifies this admission of the name; never reused */
+  admission: number;
+  /** it runs only jobs of this scope; * is any scope or none */
+  scope: string;
+  /** name of the token that admitted it */
+  token: string;
+  /** the token's tags; it runs a job only if the job or its scope names one of them */
+  tags: Record<string, string>;
+  admitted_at: string;
+}
+
 export interface Rerun {
   job: string;
   /** runs the due times that have passed, up to the latest 512; absent if none has */
@@ -1575,6 +1630,8 @@ export interface RestorePlan {
   missed: Array<MissedJob>;
   /** tokens of the snapshot that are valid again, as scope/name; only an empty cluster takes them */
   tokens?: Array<string>;
+  /** remote workers of the snapshot that may connect again; only an empty cluster takes them */
+  workers?: Array<string>;
 }
 
 export interface Retry {
@@ -1592,6 +1649,8 @@ export interface Revoked {
   ids: Array<string>;
   /** logins of the person that still have a role in the caller's scopes: only an admin of the whole cluster can end them */
   logins_left?: number;
+  /** remote workers that these tokens have admitted; they stay members until they are removed */
+  workers?: Array<string>;
 }
 
 export interface Run {
@@ -1680,7 +1739,7 @@ export interface Status {
   /** source of this status: the leader, if reachable */
   member: string;
   /** what each problem is about, in the same order; older releases send none */
-  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope")[];
+  problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
   /** the problems that do not repeat attention */
   other_problems?: Array<string>;
   /** empty if this member knows no leader */
@@ -1790,7 +1849,7 @@ export interface Token {
   /** * is the whole cluster; absent for a login */
   scope?: string;
   /** absent for a login, whose roles follow from its groups */
-  role?: "ping" | "read" | "run" | "write" | "admin" | "proxy";
+  role?: "ping" | "read" | "run" | "write" | "admin" | "proxy" | "worker";
   /** of a login */
   groups?: Array<string>;
   /** who created it */
@@ -1803,6 +1862,10 @@ export interface Token {
   last_used?: string;
   /** the token itself: only in the response that creates it */
   token?: string;
+  /** with the role worker: the tags of the workers that it admits */
+  tags?: Record<string, string>;
+  /** with the role worker: the members that it has admitted */
+  workers?: Array<string>;
 }
 
 export interface Trigger {
@@ -1883,8 +1946,8 @@ export interface Value {
   /** [redacted] if it is secret */
   text: string;
   secret?: boolean;
-  /** given for this run, a result of a needed job, a parameter of the chain's first run, or the default */
-  source: "given" | "result" | "root" | "default";
+  /** given for this run, a result of a needed job, a parameter of the chain's first run, the default, or the item */
+  source: "given" | "result" | "root" | "default" | "item";
   /** of a result */
   job?: string;
   /** of a result */
@@ -1926,7 +1989,7 @@ export interface Why {
   /** state of the execution */
   state: string;
   /** the condition that it waits for */
-  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping";
+  wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping" | "turn";
   /** explanation in one or more sentences */
   text: string;
   /** field of the job that decided this, with its value */

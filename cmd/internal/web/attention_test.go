@@ -115,7 +115,8 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		m.until("dashboard has run", func() bool {
 			return strings.Contains(string(m.ask("GET", "v1/jobs/dashboard", "")), `"success_count":1`)
 		})
-		b.Says("Hide 1 resolved")
+		shows(b, row("stranded load"), "resolved")
+		shows(b, "main", "Hide [12] resolved") // reindex ends at about this time too
 	}}, {"payroll is late", func(m *member, b *browsertest.Tab) { // 3 clicks, for two jobs
 		visit(b, "")
 		b.Press("Retry all 2…")

@@ -118,8 +118,12 @@ func replace(re *regexp.Regexp, text string, with func(match []string) string) s
 // inlineType matches a JSDoc type within a line.
 var inlineType = regexp.MustCompile(`/\*\* @type \{.*?\} \*/ ?`)
 
-// withoutComments drops indentation, blank lines, JSDoc types and comments that have lines of their own. It leaves
-// lines between backticks as they are.
+// trailingComment matches a comment behind code. It has no quote and no slash, so it is not part of a string or a
+// regular expression.
+var trailingComment = regexp.MustCompile("([;,{]) // [^\"'`/]*\n$")
+
+// withoutComments drops indentation, blank lines, JSDoc types, and the comments that it can tell without parsing.
+// It leaves text between backticks as it is.
 func withoutComments(source string) string {
 	var out strings.Builder
 	var inTemplate bool
@@ -145,8 +149,10 @@ func withoutComments(source string) string {
 		if !inTemplate {
 			line = inlineType.ReplaceAllString(strings.TrimLeft(line, " "), "")
 		}
+		if inTemplate = inTemplate != (strings.Count(code, "`")%2 == 1); !inTemplate {
+			line = trailingComment.ReplaceAllString(line, "$1\n")
+		}
 		out.WriteString(line)
-		inTemplate = inTemplate != (strings.Count(code, "`")%2 == 1)
 	}
 	return out.String()
 }

@@ -84,9 +84,9 @@ func TestTheLinkerRejectsWhatItCannotLink(t *testing.T) {
 }
 
 func TestCommentsAreDroppedAndTextsKept(t *testing.T) {
-	const template = "const text = `\n  // kept\n\n/* kept */\n`;\n"
-	source := "// a ` in a comment\n\n/**\n * gone\n */\n  f(); // stays\n/** @type {T} */ (x).y = 1;\n" + template + "  /** gone */\n"
-	if got, want := withoutComments(source), "f(); // stays\n(x).y = 1;\n"+template; got != want {
+	const texts = "const text = `a; // kept\n  // kept\n\n/* kept */\n`;\nf(\"a; // kept\");\nf('a, // kept');\nf(/[; // kept]/);\n"
+	source := "// a ` in a comment\n\n/**\n * gone\n */\n  f(); // gone\n/** @type {T} */ (x).y = 1;\n" + texts + "  /** gone */\n"
+	if got, want := withoutComments(source), "f();\n(x).y = 1;\n"+texts; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

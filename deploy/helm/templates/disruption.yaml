@@ -1,3 +1,4 @@
+{{- if not (include "orrery.connect" .) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -7,3 +8,4 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {app.kubernetes.io/name: {{ .Release.Name }}}
+{{- end }}

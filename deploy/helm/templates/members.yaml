@@ -4,10 +4,14 @@
 {{- $epoch := toDate "2006" "2000" }}
 {{- $stopSeconds := sub (mustDateModify $stopTimeout $epoch | unixEpoch) (unixEpoch $epoch) }}
 {{- $hosts := concat (list $release "*.svc.cluster.local" .Values.ingress.host) (get $config "http-hosts" | join "," | splitList ",") | compact }}
-{{- range $server := list true false }}
-{{- $name := $server | ternary $release (print $release "-agent") }}
+{{- $remote := not (empty (include "orrery.connect" .)) }}
+{{- $replicas := dict "server" .Values.servers "agent" .Values.agents "worker" (and $remote .Values.remote.workers) }}
+{{- $proxy := and $remote (print .Values.remote.proxy .Values.remote.noProxy) | default "" }}
+{{- range $kind := $remote | ternary (list "worker") (list "server" "agent") }}
+{{- $server := eq $kind "server" }}
+{{- $name := $server | ternary $release (print $release "-" $kind) }}
 {{- with $.Values }}
-{{- if or $server .agents }}
+{{- if or $server $remote .agents }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -16,15 +20,15 @@ metadata:
   labels: {app.kubernetes.io/name: {{ $name }}}
 spec:
   serviceName: {{ $server | ternary (print $release "-members") $name }}
-  replicas: {{ $server | ternary .servers .agents }}
+  replicas: {{ get $replicas $kind }}
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
   template:
     metadata:
       labels: {app.kubernetes.io/name: {{ $name }}}
-      {{- if $config }}
-      annotations: {checksum/config: {{ toJson $config | sha256sum | quote }}}
+      {{- if or $config $proxy }}
+      annotations: {checksum/config: {{ print (toJson $config) $proxy | sha256sum | quote }}}
       {{- end }}
     spec:
       automountServiceAccountToken: false
@@ -52,6 +56,25 @@ spec:
         - name: orrery
           image: {{ print .image.repository ":" .image.tag | quote }}
           imagePullPolicy: {{ .image.pullPolicy }}
+          {{- if $remote }}
+          env:
+            - {name: ORRERY_CONNECT, value: {{ quote .remote.connect }}}
+            - {name: ORRERY_CONNECT_TOKEN_FILE, value: /etc/orrery/connect-token}
+            {{- if .remote.privateCA }}
+            - {name: ORRERY_CONNECT_CA_FILE, value: /etc/orrery/ca.crt}
+            {{- end }}
+            - {name: ORRERY_STOP_TIMEOUT, value: {{ quote $stopTimeout }}}
+          {{- if .remote.proxy }}
+          envFrom: [{secretRef: {name: {{ $release }}-proxy}}]
+          {{- end }}
+          livenessProbe:
+            exec: {command: [orrery, health, --live, --patience, 1s]}
+            timeoutSeconds: 3
+            failureThreshold: 6
+          readinessProbe:
+            exec: {command: [orrery, health, --patience, 1s]}
+            timeoutSeconds: 3
+          {{- else }}
           env:
             {{- if $server }}
             - {name: ORRERY_SERVER, value: "true"}
@@ -79,6 +102,7 @@ spec:
             httpGet: {path: /health/ready, port: http{{ $scheme }}}
             periodSeconds: 5
             timeoutSeconds: 3
+          {{- end }}
           resources: {{ toJson .resources }}
           securityContext:
             allowPrivilegeEscalation: false
@@ -94,7 +118,21 @@ spec:
       volumes:
         - {name: tmp, emptyDir: {}}
         - name: secret
-          {{- if $config }}
+          {{- if $remote }}
+          projected:
+            sources:
+              - secret:
+                  name: {{ quote .secret }}
+                  items: # only these, even if it also has encrypt
+                    - {key: connect-token, path: connect-token}
+                    {{- if .remote.privateCA }}
+                    - {key: ca.crt, path: ca.crt}
+                    {{- end }}
+              {{- if $config }}
+              - secret: {name: {{ $release }}-config}
+              {{- end }}
+            defaultMode: 0440
+          {{- else if $config }}
           projected:
             sources: [{secret: {name: {{ quote .secret }}}}, {secret: {name: {{ $release }}-config}}]
             defaultMode: 0440

@@ -1,3 +1,4 @@
+{{- if not (include "orrery.connect" .) }}
 {{- $name := .Release.Name }}
 apiVersion: v1
 kind: Service
@@ -35,4 +36,5 @@ spec:
   selector: {app.kubernetes.io/name: {{ $name }}-agent}
   ports:
     - {name: http, port: 8080, targetPort: http}
+{{- end }}
 {{- end }}

@@ -10,8 +10,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Part is the part of a run on one member: its attempts, one after the other.
+// Part is the part of a run for one member or item: its attempts, one after the other.
 type Part struct {
+	Item
 	Run    *Run
 	Member string // of the latest attempt
 	N      int    // how many attempts it has had
@@ -34,8 +35,9 @@ type State int
 const (
 	Assigned State = iota
 	Running
-	Exited // and the scheduler does not know yet
-	Idle   // the next attempt has no member yet
+	Exited  // and the scheduler does not know yet
+	Idle    // the next attempt has no member yet
+	Pending // the first attempt waits for its turn
 	Ended
 )
 
@@ -46,7 +48,8 @@ type Result struct {
 	Results map[string]string
 }
 
-// Assign gives a ready run to some members. It fails if the run may not start there.
+// Assign gives a ready run to some members; one with items, its first item. The parts whose turn it is are then
+// Assigned. It fails if the run may not start there.
 func (s *Scheduler) Assign(r *Run, members []string) error {
 	defer s.settle(r.Job)
 	if r.Phase != Ready {
@@ -56,14 +59,20 @@ func (s *Scheduler) Assign(r *Run, members []string) error {
 		return errors.New("its start deadline had passed")
 	}
 	err := s.checkChoice(r, nil, members)
-	s.start(r, members)
+	if r.LacksItems() {
+		s.endWithoutItems(r)
+	} else {
+		s.start(r, members)
+	}
 	return err
 }
 
 func (s *Scheduler) start(r *Run, members []string) {
 	r.Phase, r.started, r.unplaced, r.starved = Started, s.Now, false, false
-	for _, m := range members {
-		r.Parts = append(r.Parts, &Part{Run: r, Member: m, N: 1, assigned: s.Now})
+	r.addParts(members)
+	s.giveTurns(r)
+	for i, p := range r.Parts[:min(len(members), r.StartsWith(len(members)))] {
+		p.Member, p.N, p.State, p.assigned = members[i], 1, Assigned, s.Now
 	}
 	s.notifyStart(r)
 }
@@ -73,8 +82,13 @@ func (p *Part) RetryAt() time.Duration { return p.retryAt }
 
 // Retry gives the next attempt of a part to a member. It fails if none is due, or if it may not run there.
 func (s *Scheduler) Retry(p *Part, member string) error {
-	if p.State != Idle {
+	switch {
+	case p.State == Pending:
+		return errors.New("it was not its turn")
+	case p.State != Idle:
 		return errors.New("no further attempt is due")
+	case s.holdsPart(p):
+		return errors.New("it was held")
 	}
 	err := s.checkChoice(p.Run, p, []string{member})
 	if r := p.Run; r.started == 0 {
@@ -157,7 +171,9 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 	outcome := Failed
 	switch {
 	case result.Reason == "":
-		r.Job.trouble.succeeded(s.Now - p.assigned)
+		if !r.TakesTurns() {
+			r.Job.trouble.succeeded(s.Now - p.assigned)
+		}
 		s.endPart(p, Succeeded, "")
 		return err
 	case result.Reason == "start_deadline":
@@ -202,7 +218,7 @@ func (p *Part) explains(reason string) error {
 			return errors.New("each parameter has a value")
 		}
 	case "start_deadline":
-		if r.Def.StartDeadline == 0 || p.State != Assigned {
+		if r.Def.StartDeadline == 0 || p.State != Assigned || r.TakesTurns() {
 			return errors.New("it was not too late")
 		}
 	case "cut_off":
@@ -248,6 +264,8 @@ func (s *Scheduler) Withdraw(p *Part) {
 		s.endPart(p, stopOutcome(r.stopping), r.stopping)
 	case r.Job.deleted:
 		s.endPart(p, Cancelled, "deleted")
+	case r.TakesTurns():
+		s.moveOn(r)
 	case r.pinned == nil && !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.N > 0 || o.State != Idle }):
 		since := r.started // what it has waited for until then was not a member
 		if r.Cause == Scheduled && r.started == r.Created {
@@ -294,7 +312,7 @@ func stopOutcome(reason string) Outcome {
 }
 
 func (s *Scheduler) endIdleParts(r *Run, outcome Outcome, reason string) {
-	for _, p := range where(r.Parts, func(p *Part) bool { return p.State == Idle }) {
+	for _, p := range where(r.Parts, (*Part).waits) {
 		s.endPart(p, outcome, reason)
 	}
 }

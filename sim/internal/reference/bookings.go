@@ -14,6 +14,7 @@ type Booking struct {
 	Member string // that has the file
 
 	date string
+	asap bool // it was made for now, not for a time
 }
 
 // bookings are those of one job.
@@ -35,10 +36,34 @@ func (s *Scheduler) Book(j *Job, b Booking) {
 		return
 	}
 	s.CancelBooking(j, b.Key)
-	b.At = cmp.Or(b.At, s.Now)
+	b.At, b.asap = cmp.Or(b.At, s.Now), b.At == 0
 	b.date = s.dateAt(j, b.At)
 	j.bookings.waiting = append(j.bookings.waiting, b)
-	slices.SortFunc(j.bookings.waiting, func(a, b Booking) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Key, b.Key)) })
+	j.bookings.sort()
+}
+
+func (bs *bookings) sort() {
+	slices.SortFunc(bs.waiting, func(a, b Booking) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Key, b.Key)) })
+}
+
+// redateBookings keeps the bookings that were made for now due after the time has stepped back, in their order.
+func (s *Scheduler) redateBookings(now time.Duration) {
+	var ahead []*Booking
+	for _, j := range s.jobs {
+		for i, b := range j.bookings.waiting {
+			if now < b.At && b.At <= s.Now {
+				ahead = append(ahead, &j.bookings.waiting[i])
+			}
+		}
+	}
+	for i, b := range ahead {
+		if b.asap {
+			b.At = now - time.Duration(len(ahead)-i)
+		}
+	}
+	for _, j := range s.jobs {
+		j.bookings.sort()
+	}
 }
 
 // CancelBooking removes a booking that waits.

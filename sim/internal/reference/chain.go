@@ -50,7 +50,7 @@ func (s *Scheduler) decide(last *Run, among func(needs int) bool) {
 		if !among(len(needs)) || slices.Contains(t.decided, j) || len(needs) == 1 && needs[0].Job != last.Job.Name {
 			continue
 		}
-		parents := where(t.ended, func(r *Run) bool { return names(needs, r.Job) && r.counts })
+		parents := t.parents(needs)
 		met := len(where(needs, func(n scenario.Need) bool {
 			return slices.ContainsFunc(parents, func(r *Run) bool { return r.Job.Name == n.Job && r.endedAs(n.On) })
 		}))
@@ -62,6 +62,11 @@ func (s *Scheduler) decide(last *Run, among func(needs int) bool) {
 			s.follows = append(s.follows, &Follow{Job: j, Parents: parents, at: s.Now, backfill: last.backfill})
 		}
 	}
+}
+
+// parents returns the runs of a tree that have ended and count for some needs.
+func (t *tree) parents(needs []scenario.Need) []*Run {
+	return where(t.ended, func(r *Run) bool { return names(needs, r.Job) && r.counts })
 }
 
 // follow creates the run of a child. It keeps the date of its chain.
@@ -81,7 +86,7 @@ func (s *Scheduler) follow(f *Follow) {
 		s.close(r, Skipped, "disabled")
 	case j.over || s.Now >= j.Expires:
 		s.close(r, Skipped, "over")
-	case s.Now < j.StartsAt:
+	case j.StartsAt != 0 && s.Now < j.StartsAt:
 		s.close(r, Skipped, "early")
 	default:
 		s.admit(r)

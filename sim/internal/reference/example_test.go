@@ -2,6 +2,7 @@ package reference_test
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/sim/internal/reference"
@@ -48,4 +49,43 @@ func ExamplePlay() {
 	// report chain 2026-01-05 27h12m0s map[rows:7] 1 failed
 	// webhook: report after timeout
 	// webhook: report after timeout
+}
+
+// Two items run at a time. After the second failure no more start, and a repair runs those that are left.
+func ExamplePlay_items() {
+	text, _ := scenario.Parse("month", []byte(`
+		members 1 server
+		lasts   1h
+		job invoice at 1m          each customer in a, b, c, d, e, f  parallel 2  stop-after 2
+		job close   after invoice  params sum`))
+	cluster := reference.Cluster{
+		Start: text.Starts, End: text.Lasts, LoadZone: func(string) *time.Location { return time.UTC },
+		Members: []*reference.Member{{Name: "m1"}},
+	}
+	actions := []reference.Action{
+		{At: time.Second, Do: func(s *reference.Scheduler) {
+			for _, job := range text.Jobs {
+				s.Put(job)
+			}
+		}},
+		{At: 30 * time.Minute, Do: func(s *reference.Scheduler) { s.Repair(s.Runs[0], false, nil) }},
+	}
+	s := reference.Play(cluster, actions, func(p *reference.Part) (time.Duration, reference.Result) {
+		if p.Run.Cause == reference.Scheduled && (p.Text == "b" || p.Text == "c") {
+			return time.Minute, reference.Result{Reason: "exit", Exit: 1}
+		}
+		return 90 * time.Second, reference.Result{Results: map[string]string{"sum": fmt.Sprint(p.Index)}}
+	})
+	for _, r := range s.Runs {
+		values, _ := r.Values()
+		attempts := ""
+		for _, p := range r.Parts {
+			attempts += strings.Repeat(p.Text, p.N)
+		}
+		fmt.Printf("%s %s %q %v %s\n", r.Def.Name, r.Cause, attempts, values, r.Outcome)
+	}
+	// Output:
+	// invoice scheduled "abcd" map[] failed
+	// invoice repair "bcef" map[] succeeded
+	// close chain "" map[sum:{"a":"0","b":"1","c":"2","d":"3","e":"4","f":"5"}] succeeded
 }

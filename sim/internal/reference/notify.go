@@ -21,7 +21,7 @@ type trouble struct {
 	any    bool
 	missed time.Duration // when that was last reported; 0: not since the last success
 
-	successes int // attempts
+	successes int // attempts, or runs if their parts take turns
 	longest   time.Duration
 }
 

@@ -7,10 +7,14 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// endPart ends a part. With the last one the run ends, as badly as its worst part.
 func (s *Scheduler) endPart(p *Part, outcome Outcome, reason string) {
 	p.State, p.outcome, p.reason = Ended, outcome, reason
-	if r := p.Run; !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
+	s.moveOn(p.Run)
+}
+
+// moveOn passes turns on. With its last part a run ends, as badly as the worst one.
+func (s *Scheduler) moveOn(r *Run) {
+	if s.giveTurns(r); !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
 		worst := slices.MaxFunc(r.Parts, func(a, b *Part) int { return int(a.outcome - b.outcome) })
 		if r.stopping != "" && worst.outcome == stopOutcome(r.stopping) {
 			worst.reason = r.stopping
@@ -44,7 +48,9 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 		}
 	}
 	if outcome == Succeeded {
-		j.succeeded = s.Now
+		if j.succeeded = s.Now; r.TakesTurns() && r.started != 0 && r.Cause != Repaired {
+			j.trouble.succeeded(s.Now - r.started)
+		}
 	}
 	s.countFailure(r)
 	s.notifyEnd(r)

@@ -122,9 +122,12 @@ func (s *Scheduler) promote(j *Job) {
 // deadline counts from now.
 func (s *Scheduler) makeReady(r *Run) {
 	r.Phase, r.ready, r.began = Ready, s.Now, min(r.began, s.Now)
-	for _, m := range r.pinned {
-		r.began = s.Now
-		r.Phase, r.Parts = Started, append(r.Parts, &Part{Run: r, Member: m, State: Idle, retryAt: s.Now, retryBy: s.Now})
+	if r.hasItems() {
+		r.pinned = nil
+	} else if r.pinned != nil {
+		r.Phase, r.began = Started, s.Now
+		r.addParts(r.pinned)
+		s.giveTurns(r)
 	}
 }
 

@@ -18,8 +18,22 @@ type Member struct {
 	Tags   map[string]string
 	Has    map[string]int // its resources; without "slots", it has any number of those
 	Users  []string       // that it runs jobs as
+	Token  *Token         // that has admitted it; nil unless it is a remote worker
 
 	Faulty bool // it may get work, but nothing depends on that
+}
+
+// Token admits remote workers.
+type Token struct {
+	Scope string // "": any
+	Tags  map[string]string
+}
+
+// meantFor reports whether a run goes to the workers of a token on purpose: it has the token's scope, and its job or its
+// scope names one of the token's tags.
+func (s *Scheduler) meantFor(r *Run, t *Token) bool {
+	asked := slices.Concat(r.Def.On, s.scopes[r.Def.Scope].Members)
+	return (t.Scope == "" || t.Scope == r.Def.Scope) && slices.ContainsFunc(asked, func(p scenario.Place) bool { return hasTag(t.Tags, p) })
 }
 
 // HasTags reports whether a member has all of some tags, in any case.
@@ -28,12 +42,16 @@ func (m *Member) HasTags(tags []scenario.Place) bool {
 }
 
 func (m *Member) hasTag(p scenario.Place) bool {
-	for key, value := range m.Tags {
+	return hasTag(m.Tags, p) || p.Key == "server" && p.Value == strconv.FormatBool(m.Server)
+}
+
+func hasTag(tags map[string]string, p scenario.Place) bool {
+	for key, value := range tags {
 		if strings.EqualFold(key, p.Key) && strings.EqualFold(value, p.Value) {
 			return true
 		}
 	}
-	return p.Key == "server" && p.Value == strconv.FormatBool(m.Server)
+	return false
 }
 
 const slots = "slots"
@@ -63,11 +81,13 @@ func (s *Scheduler) uses(r *Run) (cluster, member map[string]int) {
 	return cluster, member
 }
 
-// take adds what a run holds while it has attempts on some members. The cluster's resources count once.
+// take adds what a run holds while it has attempts on some members. The cluster's resources count once, or for each item.
 func (s *Scheduler) take(used amounts, r *Run, members []string, again bool) {
 	cluster, member := s.uses(r)
 	for name, n := range cluster {
-		if len(members) > 0 && !again {
+		if r.hasItems() {
+			used[site{"", name}] += n * len(members)
+		} else if len(members) > 0 && !again {
 			used[site{"", name}] += n
 		}
 	}
@@ -113,7 +133,7 @@ func (s *Scheduler) fits(r *Run, m *Member, used amounts) bool {
 func (s *Scheduler) lacks(r *Run, used amounts) (names []string) {
 	cluster, _ := s.uses(r)
 	for name, n := range cluster {
-		if used[site{"", name}]+n > s.resources[name] && len(r.busyMembers()) == 0 {
+		if used[site{"", name}]+n > s.resources[name] && (r.hasItems() || len(r.busyMembers()) == 0) {
 			names = append(names, name)
 		}
 	}
@@ -133,7 +153,7 @@ func (s *Scheduler) matches(r *Run, m *Member) bool {
 	} else if !s.Upgraded && !s.hasFreeUser(r, m) {
 		return false
 	}
-	return m.HasTags(r.Def.On) && s.fits(r, m, nil)
+	return m.HasTags(r.Def.On) && s.fits(r, m, nil) && (m.Token == nil || s.meantFor(r, m.Token))
 }
 
 // hasFreeUser reports whether a run outside the defined scopes finds a user on a member that no scope has there.
@@ -181,7 +201,7 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 	case p != nil:
 		c.Step = Step{Subject{Kind: Retry, Job: r.Job, Run: r, Part: p}, p.retryAt, p.retryBy}
 		others := where(c.members, func(m *Member) bool {
-			return !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.Member == m.Name })
+			return !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.Member == m.Name && (o == p || !r.hasItems()) })
 		})
 		switch {
 		case r.pinsParts(), r.Def.RetryOn == scenario.RetryOnSame && p.N > 0 && slices.Contains(c.members, s.member(p.Member)):
@@ -191,7 +211,7 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 			c.members, c.By = others, c.By+s.misfireAfter()+2*s.heartbeat()
 		case r.Def.RetryOn == scenario.RetryOnDifferent && p.N > 0 && len(others) > 0:
 			c.members = others
-		case hasFile && len(r.Parts) == 1:
+		case hasFile && (len(r.Parts) == 1 || r.hasItems()):
 			only(home)
 		default:
 			c.members = append(others, where(c.members, func(m *Member) bool { return m.Name == p.Member })...)
@@ -220,7 +240,9 @@ func (v *Version) count() int {
 }
 
 // pinsParts reports whether each part of a run is its member's share of the work, which no other can do.
-func (r *Run) pinsParts() bool { return r.Def.Everywhere || r.pinned != nil }
+func (r *Run) pinsParts() bool {
+	return r.Def.Everywhere || r.pinned != nil || r.TakesTurns() && !r.hasItems()
+}
 
 func (s *Scheduler) member(name string) *Member {
 	return s.Members[slices.IndexFunc(s.Members, func(m *Member) bool { return m.Name == name })]
@@ -246,11 +268,12 @@ func (s *Scheduler) line() (all []claim) {
 			all = append(all, s.claimOf(r, nil))
 		}
 		for _, p := range r.Parts {
-			if p.State == Idle {
+			if p.State == Idle && !s.holdsPart(p) {
 				all = append(all, s.claimOf(r, p))
 			}
 		}
 	}
+	all = append(where(all, func(c claim) bool { return !c.givesWay() }), where(all, claim.givesWay)...)
 	slices.SortStableFunc(all, func(a, b claim) int { return cmp.Compare(b.Run.rank(), a.Run.rank()) })
 	return all
 }
@@ -393,8 +416,7 @@ func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
 func (s *Scheduler) checkTurn(r *Run, names []string) error {
 	var before, taken, after amounts
 	for _, other := range s.open {
-		ahead := other.rank() > r.rank() || other.rank() == r.rank() && other.number < r.number
-		if !ahead || other.Phase != Ready || other.ready > s.Now-moment {
+		if !other.aheadOf(r) || other.Phase != Ready || other.ready > s.Now-moment {
 			continue
 		}
 		if before == nil {
@@ -412,13 +434,27 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 			continue
 		}
 		lacked := s.lacks(other, before)
-		displaced := lacked == nil && (s.choose(c, after) == nil || s.lacks(other, after) != nil)
+		displaced := lacked == nil && !s.keptFrom(other, before) && (s.choose(c, after) == nil || s.lacks(other, after) != nil)
 		starved := len(lacked) == 1 && slices.ContainsFunc(lacked, func(name string) bool { return taken[site{"", name}] > 0 })
 		if displaced || starved {
 			return fmt.Errorf("%v was before it in the line", other)
 		}
 	}
 	return nil
+}
+
+func (r *Run) aheadOf(other *Run) bool {
+	return r.rank() > other.rank() || r.rank() == other.rank() && r.number < other.number
+}
+
+// keptFrom reports whether a run cannot start because one before it in the line lacks only a resource that both use.
+func (s *Scheduler) keptFrom(r *Run, used amounts) bool {
+	cluster, _ := s.uses(r)
+	return slices.ContainsFunc(s.open, func(o *Run) bool {
+		lacks := s.lacks(o, used)
+		return o.Phase == Ready && o.aheadOf(r) && len(lacks) == 1 && cluster[lacks[0]] > 0 &&
+			s.lacks(o, nil) == nil && s.choose(s.claimOf(o, nil), used) != nil
+	})
 }
 
 // free notes that an attempt no longer holds anything.

@@ -25,6 +25,8 @@ type Memory struct {
 	Booking      string // its key
 	Parent       *Run   // that ended last
 	Repairs      *Run
+	Done         bool              // the repair marks it as done
+	Values       map[string]string // of a run by hand, or the results that it is marked as done with
 }
 
 // RecallRun adds a run that is queued. The caller keeps its Cause current.
@@ -32,16 +34,22 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 	var r *Run
 	switch {
 	case m.Repairs != nil:
-		r = s.replace(m.Repairs)
+		if r = s.replace(m.Repairs); m.Done {
+			r.marks, r.results, r.carried = m.Repairs, m.Values, nil
+		}
 	case m.Parent != nil && m.Cause == Chained:
-		t := m.Parent.tree
-		r = s.create(m.Job, Run{Cause: m.Cause, parents: []*Run{m.Parent}, tree: t})
+		t, parents := m.Parent.tree, []*Run{m.Parent}
+		if needs := m.Job.Schedule.Needs; len(needs) > 1 {
+			parents = append([]*Run{}, t.parents(needs)...)
+		}
+		r = s.create(m.Job, Run{Cause: m.Cause, parents: parents, tree: t})
 		t.decided = append(t.decided, m.Job)
 	default:
-		r = s.create(m.Job, Run{Cause: m.Cause, Due: m.Due, Through: m.Through})
+		r = s.create(m.Job, Run{Cause: m.Cause, Due: m.Due, Through: m.Through, given: m.Values})
 	}
 	if m.Cause == Booked {
-		r.file = m.Job.bookings.take(m.Booking).Key
+		b := m.Job.bookings.take(m.Booking)
+		r.file, r.given = b.Key, b.Values
 	}
 	r.Recalled = true
 	return r
@@ -50,7 +58,9 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 // RecallBirth adds the date of a run, and its backfill unless that is nil.
 func (s *Scheduler) RecallBirth(r *Run, date string, b *Backfill) {
 	if r.Date, r.backfill = date, b; b != nil {
-		b.runs = append(b.runs, r)
+		if b.runs = append(b.runs, r); r.Cause == Backfilled {
+			r.given = r.Job.declared(b.values)
+		}
 	}
 	if !r.Def.Elsewhere {
 		s.RecallPhase(r, Queued)
@@ -72,16 +82,37 @@ func (s *Scheduler) RecallEdit(r *Run) { r.Def = r.Job.Version }
 
 // RecallUnplaced notes that a run, or one of its parts, has found no member in time.
 func (s *Scheduler) RecallUnplaced(r *Run, p *Part) {
-	if p != nil {
-		p.stranded = true
-	} else {
+	switch {
+	case p == nil:
 		r.unplaced = true
+	case r.TakesTurns():
+		p.State, p.outcome = Ended, cmp.Or(p.outcome, Lost)
+	default:
+		p.stranded = true
+	}
+}
+
+// RecallParts notes that a run has got its parts: for its items, or for the members that it is pinned to, or for these.
+func (s *Scheduler) RecallParts(r *Run, members []string) {
+	if r.hasItems() {
+		r.pinned = nil
+	} else if r.pinned != nil {
+		members = r.pinned
+	}
+	r.Phase, r.unplaced = Started, false
+	r.addParts(members)
+}
+
+// RecallTurns passes on the turns of the parts that have ended. No event says which parts stop_after has skipped.
+func (s *Scheduler) RecallTurns() {
+	for _, r := range where(s.open, (*Run).TakesTurns) {
+		s.giveTurns(r)
 	}
 }
 
 // RecallAttempt notes that attempt n of a part was given to a member.
 func (s *Scheduler) RecallAttempt(r *Run, part, n int, member string) *Part {
-	if r.Phase != Started {
+	if r.Phase != Started || r.started == 0 {
 		r.Phase, r.started, r.unplaced, r.runID = Started, s.Now, false, r.Job.pinged.RunID
 	}
 	for len(r.Parts) <= part {
@@ -93,11 +124,12 @@ func (s *Scheduler) RecallAttempt(r *Run, part, n int, member string) *Part {
 }
 
 // RecallAttemptEnd notes the end of an attempt, which ends its part unless [Scheduler.RecallBackoff] follows.
-func (s *Scheduler) RecallAttemptEnd(p *Part, outcome Outcome, reason string) {
+func (s *Scheduler) RecallAttemptEnd(p *Part, outcome Outcome, result Result) {
+	reason := result.Reason
 	if stopping := p.Run.stopping; stopping != "" && outcome != Succeeded {
 		outcome, reason = stopOutcome(stopping), stopping
 	}
-	p.State, p.outcome, p.reason, p.retried = Ended, outcome, reason, p.retried || outcome != Succeeded
+	p.State, p.result, p.outcome, p.reason, p.retried = Ended, result, outcome, reason, p.retried || outcome != Succeeded
 }
 
 // RecallBackoff notes that a part has had n attempts, and that the next is due after a delay.
@@ -108,7 +140,7 @@ func (s *Scheduler) RecallBackoff(p *Part, n int, delay time.Duration) {
 // RecallStop notes that a run gets no further attempts.
 func (s *Scheduler) RecallStop(r *Run, reason string) {
 	r.stopping, r.stopped = cmp.Or(r.stopping, reason), s.Now
-	for _, p := range where(r.Parts, func(p *Part) bool { return p.State == Idle }) {
+	for _, p := range where(r.Parts, (*Part).waits) {
 		p.State, p.outcome, p.reason = Ended, stopOutcome(reason), reason
 	}
 }
@@ -149,6 +181,7 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 		p.resumed = s.Now + by
 		p.windows = s.windowsOf(p)
 	}
+	s.redateBookings(s.Now + by)
 	clear(s.freed)
 }
 

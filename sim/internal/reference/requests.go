@@ -59,7 +59,7 @@ func (s *Scheduler) Repair(r *Run, done bool, results map[string]string) {
 	s.settle(jobs...) // no sooner: a repair that is not admitted yet would pass for one that waits
 }
 
-// replace creates the repair of a run. Of several members, only those that did not succeed run again.
+// replace creates the repair of a run. Of several members or items, only those that did not succeed run again.
 func (s *Scheduler) replace(old *Run) *Run {
 	r := s.create(old.Job, Run{
 		Cause: Repaired, Due: old.Due, Date: old.Date, given: old.given, file: old.file, parents: old.parents, tree: old.tree, carried: slices.Clone(old.carried),
@@ -67,12 +67,12 @@ func (s *Scheduler) replace(old *Run) *Run {
 	})
 	old.repairedBy, old.tree.ended = r, without(old.tree.ended, old)
 	if len(old.Parts) == 0 {
-		r.pinned = old.pinned
-	} else if len(old.Parts) > 1 || old.pinned != nil || r.byMember() {
+		r.pinned, r.again = old.pinned, old.again
+	} else if len(old.Parts) > 1 || old.pinned != nil || r.byMember() || old.hasItems() {
 		for _, p := range old.Parts {
 			if p.outcome == Succeeded {
 				r.carried = append(r.carried, p)
-			} else {
+			} else if r.again = append(r.again, p.Item); !old.hasItems() {
 				r.pinned = append(r.pinned, p.Member)
 			}
 		}
@@ -88,6 +88,7 @@ type Backfill struct {
 	cancelled      bool
 	stopped        bool   // it was cancelled with its running runs
 	jobs           []*Job // those that it names
+	values         map[string]string
 	runs           []*Run
 	ends           map[dated]*Run
 }
@@ -99,7 +100,7 @@ type dated struct {
 
 // Backfill runs the due times of some jobs whose dates are in a range, by today's schedules and calendars.
 func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string) *Backfill {
-	b := &Backfill{parallel: max(request.Parallel, 1), before: len(s.Runs), stopsOnFailure: request.StopOnFailure, ends: map[dated]*Run{}}
+	b := &Backfill{parallel: max(request.Parallel, 1), before: len(s.Runs), stopsOnFailure: request.StopOnFailure, values: values, ends: map[dated]*Run{}}
 	s.backfills = append(s.backfills, b)
 	for _, name := range request.Jobs {
 		b.jobs = append(b.jobs, s.named[name])

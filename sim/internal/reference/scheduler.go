@@ -109,7 +109,7 @@ type Run struct {
 	Created time.Duration
 
 	Phase   Phase
-	Parts   []*Part // one for each member, once it has started
+	Parts   []*Part // one for each member or item, once it has started
 	Outcome Outcome
 	Reason  string // of an outcome other than success, in the product's words
 
@@ -139,6 +139,7 @@ type Run struct {
 	results    map[string]string // that it was marked as done with
 	marks      *Run              // the run that it marks as done
 	carried    []*Part           // of a repair: the parts that had succeeded
+	again      []Item            // of a repair: what the others were for
 	repairedBy *Run
 	parents    []*Run
 	tree       *tree
@@ -174,7 +175,7 @@ const (
 	Closed
 )
 
-// Outcome is how a run, or its part on one member, has ended. Of several parts, the highest counts.
+// Outcome is how a run, or one of its parts, has ended. Of several parts, the highest counts.
 type Outcome int
 
 // The outcomes.
@@ -218,7 +219,7 @@ const (
 	OpenBooking Kind = "start its booking"
 	Chain       Kind = "run it after its parents"
 	Start       Kind = "give it to a member"
-	Retry       Kind = "retry it"
+	Retry       Kind = "give its next attempt to a member"
 	Launch      Kind = "start its process"
 	Kill        Kind = "end its process"
 	Report      Kind = "record its end"
@@ -285,7 +286,11 @@ func (s *Scheduler) Take(st Subject) {
 	case Miss:
 		s.miss(st.Run)
 	case Strand:
-		s.strand(st.Part)
+		if st.Run.TakesTurns() {
+			_ = s.GiveUp(st.Part) // the agenda has it only without its member
+		} else {
+			s.strand(st.Part)
+		}
 	case Expire:
 		s.expire(st.Run)
 	case Deadline:

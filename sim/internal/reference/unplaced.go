@@ -24,6 +24,10 @@ func (s *Scheduler) unplacedStep(c claim) Step {
 	case p == nil && r.Cause == CatchUp && r.followsMisfire() && (len(cluster) == 0 || !mayRun):
 		at := r.Due + r.Job.window()
 		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, max(at, r.ready) + s.misfireAfter() + heartbeat}
+	case p != nil && r.pinsParts() && r.TakesTurns():
+		if len(c.members) == 0 {
+			return s.absenceStep(p)
+		}
 	case p != nil && r.pinsParts() && len(c.members) == 0 && len(r.busyMembers()) == 0 && !s.memberPaused(s.member(p.Member), s.Now):
 		at := slices.MaxFunc(r.Parts, func(a, b *Part) int { return cmp.Compare(a.retryBy, b.retryBy) }).retryBy + s.misfireAfter()
 		if p.stranded {

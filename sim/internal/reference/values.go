@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,12 +44,7 @@ func (v *Version) declared(values map[string]string) map[string]string {
 }
 
 func (r *Run) value(p scenario.Param) string {
-	value := r.given[p.Name]
-	for _, need := range r.Def.Schedule.Needs {
-		for _, parent := range where(r.parents, func(o *Run) bool { return o.Def.Name == need.Job }) {
-			value = cmp.Or(value, parent.result(strings.TrimPrefix(cmp.Or(p.From, p.Name), need.Job+".")))
-		}
-	}
+	value := cmp.Or(r.given[p.Name], r.handed(cmp.Or(p.From, p.Name)))
 	if root := r.tree.root; r.parents != nil {
 		if i := slices.IndexFunc(root.Def.Params, func(o scenario.Param) bool { return o.Name == p.Name }); i >= 0 {
 			value = cmp.Or(value, root.value(root.Def.Params[i]))
@@ -57,10 +53,31 @@ func (r *Run) value(p scenario.Param) string {
 	return cmp.Or(value, p.Default)
 }
 
+// handed returns the result at a path, of the first parent that has it, or "".
+func (r *Run) handed(path string) (value string) {
+	for _, need := range r.Def.Schedule.Needs {
+		for _, parent := range where(r.parents, func(o *Run) bool { return o.Def.Name == need.Job }) {
+			value = cmp.Or(value, parent.result(strings.TrimPrefix(path, need.Job+".")))
+		}
+	}
+	return value
+}
+
+// Values returns the parameters of a part: those of its run, and its item.
+func (p *Part) Values() (map[string]string, error) {
+	values, err := p.Run.Values()
+	if name := p.Run.Def.Each.Name; name != "" && err == nil {
+		all := map[string]string{name: p.Text}
+		maps.Copy(all, values)
+		return all, nil
+	}
+	return values, err
+}
+
 // byMember reports whether a run is one of several members, even if only one has matched.
 func (r *Run) byMember() bool { return r.Def.several }
 
-// result returns a result of a run's last attempt, or "". A job for several members hands on an object by member.
+// result returns a result of a run's last attempt, or "". A job for several members or items hands on an object by member or item.
 func (r *Run) result(name string) string {
 	parts := slices.Concat(r.carried, r.Parts)
 	if name == "exit_code" {
@@ -75,13 +92,13 @@ func (r *Run) result(name string) string {
 	if r.marks != nil {
 		return cmp.Or(r.results[name], r.marks.result(name))
 	}
-	if len(parts) == 1 && !r.byMember() {
+	if len(parts) == 1 && !r.byMember() && !r.hasItems() {
 		return parts[0].result.Results[name]
 	}
 	byMember := map[string]string{}
 	for _, p := range parts {
 		if value, ok := p.result.Results[name]; ok {
-			byMember[p.Member] = value
+			byMember[cmp.Or(p.key, p.Member)] = value
 		}
 	}
 	if len(byMember) == 0 {

@@ -119,7 +119,7 @@ func (s *Scheduler) endWaits() {
 
 // Release lets a run pass the jobs that it waits for, and all pauses, even if its job is disabled.
 func (s *Scheduler) Release(r *Run) {
-	if r.forced = true; !s.recalling {
+	if r.forced = true; !s.recalling && r.Phase != Started {
 		s.enqueue(r)
 		s.settle(r.Job)
 	}
@@ -168,15 +168,19 @@ func (s *Scheduler) holdsOf(r *Run) []*hold {
 
 // hold holds a run that has no members, if it must be, and reports whether it is held.
 func (s *Scheduler) hold(r *Run) bool {
-	byClock := r.hasDueTime() || r.Cause == Booked
-	switch {
-	case r.forced, r.Def.Elsewhere, r.Cause == Manual, r.Cause == Repaired, r.Cause == Booted:
+	if !s.mustHold(r) {
 		return false
-	case s.holdsOf(r) != nil, r.Job.Disabled && r.backfill == nil, s.paused && byClock:
-		r.Phase, r.began, r.unplaced, r.wasHeld = Held, Never, false, true
-		return true
 	}
-	return false
+	r.Phase, r.began, r.unplaced, r.wasHeld = Held, Never, false, true
+	return true
+}
+
+func (s *Scheduler) mustHold(r *Run) bool {
+	if r.forced || r.Def.Elsewhere || r.Cause == Manual || r.Cause == Repaired || r.Cause == Booted {
+		return false
+	}
+	byClock := r.hasDueTime() || r.Cause == Booked
+	return s.holdsOf(r) != nil || r.Job.Disabled && r.backfill == nil || s.paused && byClock
 }
 
 // reviewHolds holds the runs of some jobs that must be held, and then frees the others, oldest first.

@@ -39,9 +39,12 @@ func (c Config) check(p *checks) Problems {
 	c.checkMember(p)
 	c.checkAddresses(p)
 	c.checkCluster(p)
-	c.checkSecurity(p)
-	c.checkLogin(p)
-	c.checkAudit(p)
+	c.checkConnect(p)
+	if !c.IsRemote() {
+		c.checkSecurity(p)
+		c.checkLogin(p)
+		c.checkAudit(p)
+	}
 	c.checkWork(p)
 	c.checkTelemetry(p)
 	p.oneOf("compat", c.Compat, "", "none", "dkron")
@@ -156,11 +159,8 @@ func atLeast[T cmp.Ordered](p *checks, key string, value, least T) {
 	}
 }
 
-// maxMemberName is short enough for certificates, URL paths and tables.
-const maxMemberName = 128
-
 func (c Config) checkMember(p *checks) {
-	if err := CheckName(c.NodeName); c.NodeName != "" && err != nil {
+	if err := orrery.CheckMemberName(c.NodeName); c.NodeName != "" && err != nil {
 		p.add("node-name", strconv.Quote(c.NodeName), "%v", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Tags)) {
@@ -171,19 +171,6 @@ func (c Config) checkMember(p *checks) {
 	if c.DataDir == "" && !c.Dev {
 		p.add("data-dir", "", "missing: expected a directory")
 	}
-}
-
-// CheckName reports why name is not a valid member name.
-func CheckName(name string) error {
-	if len(name) > maxMemberName || strings.Trim(name, ".") == "" {
-		return fmt.Errorf("expected 1 to %d letters, digits, '-', '.' and '_'", maxMemberName)
-	}
-	for i, r := range name {
-		if !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("-._", r)) {
-			return fmt.Errorf("%q at byte %d: expected letters, digits, '-', '.' and '_'", r, i)
-		}
-	}
-	return nil
 }
 
 func (c Config) checkAddresses(p *checks) {

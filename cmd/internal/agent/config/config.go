@@ -41,6 +41,11 @@ type Config struct {
 	RaftMultiplier       int           `koanf:"raft-multiplier"` // multiplier for raft's timeouts, 1 to 10
 	SerfReconnectTimeout time.Duration `koanf:"serf-reconnect-timeout"`
 
+	Connect          string `koanf:"connect"`       // see ConnectURL; "": the agent is not a remote worker
+	ConnectToken     string `koanf:"connect-token"` // see WorkerToken
+	ConnectTokenFile string `koanf:"connect-token-file"`
+	ConnectCAFile    string `koanf:"connect-ca-file"` // "": the system's authorities
+
 	Encrypt        string `koanf:"encrypt"`         // base64 of 16, 24 or 32 bytes: the shared secret for gossip and member certificates
 	EncryptFile    string `koanf:"encrypt-file"`    // file that Encrypt was read from; "": none
 	Insecure       bool   `koanf:"insecure"`        // deliberately run without a secret and without tokens

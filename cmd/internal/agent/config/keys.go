@@ -93,6 +93,11 @@ var keys = []key{
 	{name: "raft-multiplier", kind: kindInt, preset: 1, help: "multiplier for raft's timeouts, 1 to 10; raise it for slow or distant servers"},
 	{name: "serf-reconnect-timeout", kind: kindDuration, preset: 24 * time.Hour, help: "how long a failed member stays listed"},
 
+	{name: "connect", help: "URL of the cluster's API, such as https://orrery.example.com; makes this member a remote worker, which opens no port and needs no encrypt"},
+	{name: "connect-token-file", help: "file that contains only a token of the role worker; needed until the cluster has admitted this worker"},
+	{name: "connect-token", secret: true, help: "that token itself, instead of connect-token-file; meant for the environment"},
+	{name: "connect-ca-file", help: "CA certificates of the URL in connect (default: the system's)"},
+
 	{name: "encrypt", secret: true, help: "secret shared by all members, from orrery keygen: 16, 24 or 32 bytes in base64; gossip key and member certificates derive from it"},
 	{name: "encrypt-file", help: "file that contains only the value of encrypt; only the agent's user should be able to read it"},
 	{name: "insecure", kind: kindBool, help: "run without a shared secret and without API tokens: anyone who reaches the ports can run commands"},
@@ -131,7 +136,7 @@ var keys = []key{
 	{name: "audit-cert-file", help: "client certificate for that receiver"},
 	{name: "audit-key-file", help: "private key of audit-cert-file"},
 
-	{name: "slots", kind: kindInt, help: "number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core"},
+	{name: "slots", kind: kindInt, help: "number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core, with a call as 1/128"},
 	{name: "resources", kind: kindTags, help: "name=amount that jobs can ask of this member with uses, such as gpu=2; cpu and memory are measured unless given; repeatable"},
 	{name: "disable-shell", kind: kindBool, help: "do not run shell jobs"},
 	{name: "disable-su", kind: kindBool, help: "refuse shell jobs that run as another user"},

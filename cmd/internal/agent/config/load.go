@@ -78,6 +78,9 @@ func Load(from Source) (Config, []string, error) {
 	}
 	l.noticeIgnored()
 	l.noticeLoopback(cfg)
+	if cfg.IsRemote() {
+		l.noticeRemote(cfg)
+	}
 	if wrong := l.withSources(cfg.check(&checks{})); len(wrong) > 0 {
 		return cfg, l.notices, wrong
 	}
@@ -259,7 +262,7 @@ func (l *loader) finish() Config {
 	}
 	cfg.LogLevel = strings.ToLower(cfg.LogLevel)
 	cfg.LogLevel = cmp.Or(dkronLevels[cfg.LogLevel], cfg.LogLevel)
-	if !l.given.Exists("http-addr") && !dev && len(cfg.APITokens) == 0 && cfg.APITokenFile == "" && !cfg.Insecure && !cfg.AllowAnonymous {
+	if !l.given.Exists("http-addr") && !dev && !cfg.IsRemote() && len(cfg.APITokens) == 0 && cfg.APITokenFile == "" && !cfg.Insecure && !cfg.AllowAnonymous {
 		cfg.HTTPAddr = loopback
 		l.notice("http-addr: %s, because no API token is configured; to open it, create one with orrery token create", loopback)
 	}

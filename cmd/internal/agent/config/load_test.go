@@ -165,7 +165,7 @@ func TestVariablesWithSecrets(t *testing.T) {
 		environ = append(environ, "ORRERY_"+variableName(k.name)+"=a")
 	}
 	got := SecretVariables(environ)
-	if want := strings.Fields(`DKRON_ENCRYPT ORRERY_TOKEN ORRERY_ENCRYPT ORRERY_API_TOKEN ORRERY_OIDC_CLIENT_SECRET ORRERY_WEBHOOK_HEADERS ORRERY_PRE_WEBHOOK_HEADERS
+	if want := strings.Fields(`DKRON_ENCRYPT ORRERY_TOKEN ORRERY_CONNECT_TOKEN ORRERY_ENCRYPT ORRERY_API_TOKEN ORRERY_OIDC_CLIENT_SECRET ORRERY_WEBHOOK_HEADERS ORRERY_PRE_WEBHOOK_HEADERS
 		ORRERY_NOTIFY ORRERY_CRONITOR_ENDPOINT ORRERY_MAIL_PASSWORD`); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}

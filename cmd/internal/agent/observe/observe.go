@@ -121,11 +121,17 @@ func (o *Observer) Emit(actor string, event any) {
 		o.log.Warn("member does not respond", "member", e.Member, "incarnation", e.Incarnation)
 	case actors.HandingOver:
 		o.log.Warn("handing over leadership", "why", e.Why)
+	case actors.CallsExpected:
+		o.log.Debug("connecting for a burst", "in", e.In, "servers", len(e.Calls))
 	case actors.AttemptBegun:
-		o.log.Debug("attempt started", "job", e.Job, "attempt", e.Attempt.String())
+		if o.debugs() {
+			o.log.Debug("attempt started", "job", e.Job, "attempt", e.Attempt.String())
+		}
 	case actors.AttemptEnded:
 		o.Metrics.attempt(e)
-		o.log.Debug("attempt ended", "job", e.Job, "attempt", e.Attempt.String(), "succeeded", e.Result.Succeeded, "reason", e.Result.Reason)
+		if o.debugs() {
+			o.log.Debug("attempt ended", "job", e.Job, "attempt", e.Attempt.String(), "succeeded", e.Result.Succeeded, "reason", e.Result.Reason)
+		}
 	case actors.ScheduleUnreadable:
 		o.Metrics.state.unreadable.Inc()
 		o.log.Error("the schedule of a job can no longer be parsed: the job is suspended until it is edited", "job", e.Job, "error", e.Err)
@@ -140,6 +146,9 @@ func (o *Observer) Emit(actor string, event any) {
 		o.log.Debug("event", "actor", actor, "event", event)
 	}
 }
+
+// debugs reports whether debug lines are logged. Building one for each attempt is a cost worth avoiding.
+func (o *Observer) debugs() bool { return o.log.Enabled(context.Background(), slog.LevelDebug) }
 
 // logEvent logs an event of the state if it matters to operators.
 func (o *Observer) logEvent(e *orrerypb.Event) {
@@ -174,7 +183,7 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 		}
 		o.log.Log(context.Background(), level, logMessages[e.GetKind()], job, execution, "outcome", outcome.String(), "reason", e.GetReason())
 	default:
-		o.log.Debug(e.GetKind(), job, execution)
+		o.log.LogAttrs(context.Background(), slog.LevelDebug, e.GetKind(), job, execution)
 	}
 }
 

@@ -74,6 +74,8 @@ func value(t reflect.Type, path, anchor string) *node {
 		return &node{Types: []string{"integer", "null"}, Minimum: new(0.0)}
 	case reflect.TypeFor[api.Time](), reflect.TypeOf(api.Time{}.Time):
 		return &node{Types: []string{"string", "null"}}
+	case reflect.TypeFor[api.Each]():
+		return each(anchor)
 	case reflect.TypeFor[api.Options]():
 		return &node{Types: []string{"object", "null"}}
 	case reflect.TypeFor[api.Processors]():
@@ -108,6 +110,15 @@ func value(t reflect.Type, path, anchor string) *node {
 		return s
 	}
 	panic(fmt.Sprintf("schema: %s has the type %s, which needs a case in value", path, t))
+}
+
+// each describes a number of shards, or one name with a list, a source or such a number.
+func each(anchor string) *node {
+	items := object()
+	items.Types, items.Minimum, items.Maximum = []string{"object", "array", "integer"}, new(1.0), new(float64(orrery.MaxItems))
+	items.Required, items.MaxItems = []string{"from"}, new(orrery.MaxItems)
+	add(items, "from", describe(&node{Type: "string"}, "path to a JSON list: a parameter, or a result such as `customers.ids`", anchor))
+	return &node{Types: []string{"object", "integer", "null"}, Minimum: items.Minimum, Maximum: items.Maximum, MinProperties: new(1), MaxProperties: new(1), AdditionalProperties: items}
 }
 
 // text is any scalar: YAML needs no quotes around 42 or true, and they are read as they are written.

@@ -178,6 +178,9 @@ type ExecutionQuery struct {
 
 	NoArchive bool // only what the state has
 
+	Items bool   // each item of an execution instead of the whole; Limit then counts executions
+	Item  string // only the items of this name
+
 	Date, Key, By string // as in [api.ExecutionFilter], like Params
 	Params        map[string]string
 }
@@ -188,6 +191,9 @@ func (c *Client) Executions(ctx context.Context, q ExecutionQuery) ([]api.Execut
 	return list.Executions, err
 }
 
+// maxItemsListed ends a list with [ExecutionQuery.Items] early: it takes some hundred MB.
+const maxItemsListed = 100_000
+
 // slowPage is how long a page takes before the user is notified of the progress. One from the archive may take 10 s.
 const slowPage = 5 * time.Second
 
@@ -196,10 +202,16 @@ func (c *Client) ListExecutions(ctx context.Context, q ExecutionQuery) (list api
 	const atOnce = 1000
 	path, v := q.values()
 	recent := api.ExecutionFilter{Date: q.Date, Key: q.Key, By: q.By, Params: q.Params} // older members ignore these
+	found := func() int {
+		if q.Items {
+			return api.CountExecutions(list.Executions)
+		}
+		return len(list.Executions)
+	}
 	for {
 		limit := atOnce
 		if q.Limit > 0 {
-			limit = min(limit, q.Limit-len(list.Executions))
+			limit = min(limit, q.Limit-found())
 		}
 		v.Set("limit", strconv.Itoa(limit))
 		var page []api.Execution
@@ -208,7 +220,7 @@ func (c *Client) ListExecutions(ctx context.Context, q ExecutionQuery) (list api
 		list.Executions = append(list.Executions, slices.DeleteFunc(page, func(x api.Execution) bool { return !recent.Matches(&x) })...)
 		list.More, _ = strconv.ParseUint(header.Get("X-Orrery-More"), 10, 64) // absent is 0, as in the following
 		list.CompleteSince, _ = time.Parse(time.RFC3339Nano, header.Get("X-Orrery-Complete-Since"))
-		if err != nil || list.More == 0 || q.Limit > 0 && len(list.Executions) >= q.Limit {
+		if err != nil || list.More == 0 || q.Limit > 0 && found() >= q.Limit || q.Items && len(list.Executions) >= maxItemsListed {
 			return list, err
 		}
 		if c.notice != nil && time.Since(began) > slowPage {
@@ -238,6 +250,10 @@ func (q ExecutionQuery) values() (path string, v url.Values) {
 	set(v, "date", q.Date)
 	set(v, "key", q.Key)
 	set(v, "by", q.By)
+	set(v, "item", q.Item)
+	if q.Items {
+		v.Set("items", "true")
+	}
 	for name, value := range q.Params {
 		v.Set("param["+name+"]", value)
 	}
@@ -260,6 +276,11 @@ func (q ExecutionQuery) values() (path string, v url.Values) {
 // Execution reads one execution.
 func (c *Client) Execution(ctx context.Context, job, id string) (x api.Execution, err error) {
 	return x, c.get(ctx, jobPath(job, "executions", id), nil, &x)
+}
+
+// Items returns the items or members of an execution that are in some comma-separated states, or all. Failed ones come first.
+func (c *Client) Items(ctx context.Context, id, states string) (items []api.Execution, err error) {
+	return items, c.get(ctx, "/v1/executions/"+url.PathEscape(id)+"/items", query("state", states), &items)
 }
 
 // Cancel ends a running execution and prevents further attempts.

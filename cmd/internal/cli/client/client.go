@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"net/http"
@@ -34,6 +35,7 @@ var (
 // Config configures a client.
 type Config struct {
 	Address    string        // http://host:port or https://…; without a scheme it is http
+	Socket     string        // a Unix socket to dial in place of the address; "" for none
 	Token      string        // "" for none
 	IDTokens   IDTokens      // to exchange for tokens, in place of Token; nil for none
 	CAFile     string        // trusted certificates; "" for the system's
@@ -48,6 +50,7 @@ type Config struct {
 // Client is a client for one agent. It is safe for concurrent use. Its errors have the codes of package orrery.
 type Client struct {
 	public   *public.Client
+	address  string
 	hasToken bool
 	notice   func(string) // may be nil
 	scope    string       // see Within
@@ -58,6 +61,15 @@ func New(cfg Config) (_ *Client, err error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if transport.TLSClientConfig, err = TLS(cfg); err != nil {
 		return nil, err
+	}
+	if cfg.Socket != "" {
+		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, "unix", cfg.Socket)
+			if failed, ok := errors.AsType[*net.OpError](err); ok { // only its cause is shown
+				failed.Err = fmt.Errorf("socket %s: %v", cfg.Socket, failed.Err)
+			}
+			return conn, err
+		}
 	}
 	if cfg.IDTokens == nil {
 		return newClient(cfg, transport)
@@ -74,7 +86,7 @@ func New(cfg Config) (_ *Client, err error) {
 }
 
 func newClient(cfg Config, transport http.RoundTripper) (_ *Client, err error) {
-	c := &Client{hasToken: cfg.Token != "" || cfg.IDTokens != nil, notice: cfg.Notice}
+	c := &Client{address: cfg.Address, hasToken: cfg.Token != "" || cfg.IDTokens != nil, notice: cfg.Notice}
 	c.public, err = public.New(cfg.Address, public.Options{
 		Token: cfg.Token, Header: cfg.Header, HTTPClient: &http.Client{Transport: transport},
 		Patience: cmp.Or(cfg.Patience, -1), Consistent: cfg.Latest, Notice: cfg.Notice,
@@ -91,6 +103,9 @@ func (c *Client) Within(scope string) *Client {
 	within.scope = scope
 	return &within
 }
+
+// Address returns that of the configuration.
+func (c *Client) Address() string { return c.address }
 
 // Scope returns the scope that the client is within, or "".
 func (c *Client) Scope() string { return c.scope }

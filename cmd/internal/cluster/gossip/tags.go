@@ -110,6 +110,13 @@ func (c Config) own(rpc, port string) map[string]string {
 	return tags
 }
 
+// VisibleTags returns the tags by which jobs would choose a member with this configuration, except its addresses. It
+// rejects reserved names.
+func (c Config) VisibleTags() (map[string]string, error) {
+	tags, _ := tagsOf(newTagSet(c.own("", ""), c.Tags).all())
+	return tags, checkUser(c.Tags)
+}
+
 // Marks returns the keys for [Gossip.SetInternal] for which space is reserved, with values of one byte.
 func Marks(server bool) []string {
 	if server {

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
@@ -24,8 +25,8 @@ func TestKeysAreUniqueAmongClusters(t *testing.T) {
 		{run("", 1), "1.0.1", "a//1.0", "1.0.1"}, // of an older leader
 	} {
 		i := task.IdentityOf(c.run)
-		if got := i.Key(orrery.KeyOfAttempt); got != c.attempt || task.MessageID(c.run) != c.all || i.Headers()["Idempotency-Key"] != c.header {
-			t.Errorf("%v: %s, %s, %s", c.run, got, task.MessageID(c.run), i.Headers()["Idempotency-Key"])
+		if got := i.Key(orrery.KeyOfAttempt); got != c.attempt || task.MessageID(c.run) != c.all || maps.Collect(i.Headers())["Idempotency-Key"] != c.header {
+			t.Errorf("%v: %s, %s, %s", c.run, got, task.MessageID(c.run), maps.Collect(i.Headers())["Idempotency-Key"])
 		}
 		call, err := newRequest(c.run, httpOptions.Read(map[string]string{"url": "http://127.0.0.1/", "idempotencyKey": "execution"}))
 		if err != nil || call.Header.Get("Idempotency-Key") != i.Key(orrery.KeyOfExecution) || "a//"+i.Key(orrery.KeyOfExecution) != c.all {

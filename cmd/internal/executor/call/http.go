@@ -29,11 +29,11 @@ import (
 // although the first one may have been carried out. On a new connection it is only sent once.
 type httpExecutor struct {
 	mu         sync.Mutex
-	transports map[transportKey]*http.Transport
+	transports map[transportKey]*preparedTransport
 }
 
 func newHTTPExecutor() *httpExecutor {
-	return &httpExecutor{transports: map[transportKey]*http.Transport{}}
+	return &httpExecutor{transports: map[transportKey]*preparedTransport{}}
 }
 
 // transportKey identifies calls that can share connections, including the current content of their TLS
@@ -53,7 +53,7 @@ const idleConnTimeout = time.Second
 
 // httpCall contains the parsed options of an HTTP call.
 type httpCall struct {
-	transport    *http.Transport
+	transport    *preparedTransport
 	request      *http.Request
 	jobHeaders   []string // names of the job's own headers
 	expectCode   orrery.Codes
@@ -85,7 +85,7 @@ func (c *httpExecutor) plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) 
 	if h.transport, err = c.transport(key); err != nil {
 		return task.Plan{}, err
 	}
-	return task.Plan{Timeout: timeout, Start: callFunc(h.do).start}, nil
+	return task.Plan{Timeout: timeout, Start: callFunc(h.do).start, Connect: h.connect}, nil
 }
 
 func newRequest(run *orrerypb.RunAttempt, o *orrery.OptionValues) (*http.Request, error) {
@@ -135,7 +135,7 @@ func isSafe(method string) bool {
 }
 
 // transport returns the transport for calls with these options.
-func (c *httpExecutor) transport(key transportKey) (*http.Transport, error) {
+func (c *httpExecutor) transport(key transportKey) (*preparedTransport, error) {
 	for _, path := range []string{key.CertFile, key.KeyFile, key.CAFile} {
 		if path == "" {
 			continue
@@ -158,10 +158,14 @@ func (c *httpExecutor) transport(key transportKey) (*http.Transport, error) {
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.TLSClientConfig = config
-	t.MaxIdleConns, t.MaxIdleConnsPerHost = 1024, 256 // for bursts of jobs that call the same host
+	t.MaxIdleConns, t.MaxIdleConnsPerHost = 1024, 1024 // for bursts of jobs that call the same host
 	t.IdleConnTimeout, t.DisableKeepAlives = idleConnTimeout, key.noReuse
-	c.transports[key] = t
-	return t, nil
+	c.transports[key] = &preparedTransport{shared: t, prepared: map[origin]*connections{}}
+	return c.transports[key], nil
+}
+
+func (c *httpCall) connect(n int, due time.Time) {
+	c.transport.connect(originOf(c.request.URL), n, due)
 }
 
 func (c *httpCall) do(ctx context.Context, out *task.Output) error {

@@ -22,6 +22,8 @@ type container struct {
 	grace time.Duration
 	out   *task.Output
 
+	resultsLimit int // in bytes
+
 	unmasked bool // it was taken over, and has secrets that are no longer known
 	absent   bool // this attempt has certainly created no container: the name may be another attempt's
 
@@ -31,7 +33,7 @@ type container struct {
 }
 
 func newContainer(e engine, name string, run *orrerypb.RunAttempt) *container {
-	c := &container{engine: e, name: name, path: "/containers/" + name, grace: time.Duration(run.GetKillGraceNs())}
+	c := &container{engine: e, name: name, path: "/containers/" + name, grace: time.Duration(run.GetKillGraceNs()), resultsLimit: task.ResultsLimit(run)}
 	c.killed, c.kill = context.WithCancel(context.Background())
 	c.termed, c.term = context.WithCancel(c.killed)
 	return c

@@ -114,7 +114,7 @@ func (c *container) readResults() (map[string]string, error) {
 	case statusOf(err) == http.StatusNotFound:
 		return nil, nil
 	case err != nil:
-		return task.ReadResults(nil, err)
+		return task.ReadResults(nil, c.resultsLimit, err)
 	}
 	defer answer.Close()
 	archive := tar.NewReader(answer)
@@ -125,7 +125,7 @@ func (c *container) readResults() (map[string]string, error) {
 	case err == nil && file.Typeflag != tar.TypeReg:
 		err = errors.New("not a regular file")
 	}
-	return task.ReadResults(archive, err)
+	return task.ReadResults(archive, c.resultsLimit, err)
 }
 
 // secretsLabel says where the secrets are in a container's environment, so that the next supervisor

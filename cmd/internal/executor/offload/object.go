@@ -1,5 +1,5 @@
-// Package offload copies the output of attempts from a member's spool to the archive, and reads it back. It knows
-// neither buckets nor servers, and checks nobody's rights.
+// Package offload copies the output of attempts from a member's spool to the archive, and reads it back. It says what
+// a member may write there, but checks no user's rights.
 //
 // An attempt's objects are output/MEMBER/ATTEMPT/FROM-TO.gz, each with the records between two offsets of its spool
 // file. The content is plain output, so that zcat prints it. Streams and times are in the extra field of the gzip
@@ -9,39 +9,17 @@ package offload
 import (
 	"bytes"
 	"compress/gzip"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
-	"net/url"
-	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
-// Objects is the archive. Each method may fail with [ErrNoArchive].
-type Objects interface {
-	// Put creates or replaces an object. After an error it may still take effect.
-	Put(ctx context.Context, name string, data []byte) error
-
-	// Get returns an object of at most [MaxObject] bytes. The error is orrery.NotFound if there is none.
-	Get(ctx context.Context, name string) ([]byte, error)
-
-	// List returns the full names of the objects in a folder, whose name ends with a slash.
-	List(ctx context.Context, folder string) ([]string, error)
-}
-
-// ErrNoArchive says that the cluster has no archive.
-var ErrNoArchive = errors.New("the cluster has no archive")
-
 const (
-	// Root is the folder of all output.
-	Root = "output/"
-
 	// maxText is the output after which a range ends, so that a request is short even on a slow line.
 	maxText = 4 << 20
 
@@ -49,8 +27,8 @@ const (
 	// hold the reason of a failure.
 	maxTable = 60 << 10
 
-	// MaxObject bounds an object and its content, in bytes.
-	MaxObject = maxText + 1<<20
+	// maxObject bounds an object and its content, in bytes.
+	maxObject = maxText + 1<<20
 
 	// droppedName is an empty object which says that the rest of the output will never come.
 	droppedName = "dropped"
@@ -59,22 +37,14 @@ const (
 	subfield = "O1"
 )
 
-// FolderOf returns the folder with the output of a member.
-func FolderOf(member string) string {
-	name := url.PathEscape(member)
-	if strings.HasPrefix(name, ".") {
-		name = "%2E" + name[1:]
-	}
-	return Root + name + "/"
-}
-
-func folderOf(member string, a orrery.AttemptID) string { return FolderOf(member) + a.String() + "/" }
-
 // span is a range of a spool file, from one record's offset to that of a later one.
 type span struct{ from, to int64 }
 
 // name has leading zeros, so that a shell sorts the objects of an attempt correctly.
 func (s span) name() string { return fmt.Sprintf("%010d-%010d.gz", s.from, s.to) }
+
+// size returns the bytes of the range, as far as an object can have them.
+func (s span) size() int64 { return min(s.to-s.from, maxObject) }
 
 func parseSpan(name string) (s span, ok bool) {
 	_, err := fmt.Sscanf(name, "%d-%d.gz", &s.from, &s.to)
@@ -117,7 +87,7 @@ func (o *object) encode() ([]byte, error) {
 
 var errTable = errors.New("its table of records does not match its content")
 
-// decode returns the records of the object that is named after s.
+// decode returns the records of the object that is named after s. It inflates no more than the size of s.
 func decode(s span, data []byte) (records []spool.Record, err error) {
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
@@ -130,8 +100,10 @@ func decode(s span, data []byte) (records []spool.Record, err error) {
 	}
 	table := bytes.NewBuffer(r.Extra[head:])
 	var text bytes.Buffer
-	if _, err := text.ReadFrom(io.LimitReader(r, MaxObject)); err != nil {
+	if n, err := text.ReadFrom(io.LimitReader(r, s.size())); err != nil {
 		return nil, err
+	} else if n == s.size() { // the range also has the records' headers
+		return nil, errTable
 	}
 	offset, at := s.from, int64(0)
 	for table.Len() > 0 {

@@ -20,12 +20,14 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
 // memory is an archive that can fail.
 type memory struct {
-	t *testing.T
+	archive.Bucket // nil: ranges are not read
+	t              *testing.T
 
 	mu      sync.Mutex
 	objects map[string][]byte
@@ -40,7 +42,11 @@ func (m *memory) fail(err error, writes bool) {
 	m.err, m.writes = err, writes
 }
 
-func (m *memory) Put(_ context.Context, name string, data []byte) error {
+func (m *memory) Put(_ context.Context, name string, body io.ReadSeeker) error {
+	data, _ := io.ReadAll(body)
+	if _, err := remote.accept(name, data); err != nil {
+		m.t.Errorf("a server would refuse it: %v", err)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if was, exists := m.objects[name]; exists && !bytes.Equal(was, data) {
@@ -52,17 +58,22 @@ func (m *memory) Put(_ context.Context, name string, data []byte) error {
 	return m.err
 }
 
-func (m *memory) Get(_ context.Context, name string) ([]byte, error) {
+func (m *memory) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.gets++
-	return m.objects[name], m.err
+	return io.NopCloser(bytes.NewReader(m.objects[name])), m.err
 }
 
-func (m *memory) List(_ context.Context, folder string) ([]string, error) {
+func (m *memory) List(_ context.Context, folder string) (listed []archive.Object, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.objects)), func(name string) bool { return !strings.HasPrefix(name, folder) }), m.err
+	for _, name := range slices.Sorted(maps.Keys(m.objects)) {
+		if rest, ok := strings.CutPrefix(name, folder); ok {
+			listed = append(listed, archive.Object{Name: rest})
+		}
+	}
+	return listed, m.err
 }
 
 // world is a member with one attempt, on a fake clock.
@@ -133,15 +144,16 @@ func (w *world) end(r orrery.Result) {
 }
 
 func (w *world) names() []string {
-	names, _ := w.archive.List(w.Context(), "")
-	return names
+	w.archive.mu.Lock()
+	defer w.archive.mu.Unlock()
+	return slices.Sorted(maps.Keys(w.archive.objects))
 }
 
 // zcat returns what `zcat *.gz` prints.
 func (w *world) zcat() string {
 	var all []byte
 	for _, name := range w.names() {
-		data, _ := w.archive.Get(w.Context(), name)
+		data, _ := archive.Read(w.Context(), w.archive, name, maxObject)
 		all = append(all, data...)
 	}
 	if len(all) == 0 {
@@ -159,7 +171,7 @@ func (w *world) reader() *Reader { return NewReader(filepath.Join(w.dir, "copies
 // read returns the archived text, and what is missing.
 func (w *world) read(tail string) (text, missing string) {
 	w.Helper()
-	o, err := w.reader().Open(w.Context(), "w1", id, []byte(tail))
+	o, err := w.reader().Open(w.Context(), Origin{Member: "w1"}, id, []byte(tail))
 	w.must(err)
 	defer o.Close()
 	_, err = o.Read(id, spool.Any, 0, func(r spool.Record) error { text += string(r.Data); return nil })
@@ -170,7 +182,7 @@ func (w *world) read(tail string) (text, missing string) {
 // equalsSpool checks that the archive has every record of the spool, and that nothing is left to send.
 func (w *world) equalsSpool() {
 	w.Helper()
-	o, err := w.reader().Open(w.Context(), "w1", id, nil)
+	o, err := w.reader().Open(w.Context(), Origin{Member: "w1"}, id, nil)
 	w.must(err)
 	defer o.Close()
 	records := func(s *spool.Spool) (all []spool.Record) {
@@ -302,7 +314,7 @@ func TestDroppedOutputIsCountedAndReadersAreTold(t *testing.T) {
 
 func TestOutputDoesNotWaitForAnArchiveThatWasTurnedOff(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.archive.fail(ErrNoArchive, false)
+		w.archive.fail(archive.ErrNoArchive, false)
 		w.write("one", 0)
 		w.end(cut)
 		if w.restart(false); w.Backlog() != (Backlog{}) {
@@ -368,7 +380,7 @@ func TestCopiesAreReusedAndBounded(t *testing.T) {
 		r, name := w.reader(), w.names()[0]
 		open := func(member string) *Output {
 			w.archive.objects[strings.Replace(name, "w1", member, 1)] = w.archive.objects[name]
-			o, err := r.Open(w.Context(), member, id, nil)
+			o, err := r.Open(w.Context(), Origin{Member: member}, id, nil)
 			w.must(err)
 			return o
 		}
@@ -386,7 +398,7 @@ func TestCopiesAreReusedAndBounded(t *testing.T) {
 		if files, _ := os.ReadDir(r.dir); len(files) != maxCopies {
 			w.Errorf("%d copies", len(files))
 		}
-		if _, err := r.Open(w.Context(), "other", id, nil); orrery.CodeOf(err) != orrery.NotFound {
+		if _, err := r.Open(w.Context(), Origin{Member: "other"}, id, nil); orrery.CodeOf(err) != orrery.NotFound {
 			w.Errorf("without objects: %v", err)
 		}
 	})

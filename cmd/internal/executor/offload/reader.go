@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
@@ -21,7 +22,7 @@ const (
 	maxCopies      = 32
 	maxCopiedBytes = 256 << 20
 
-	// maxCopy bounds one copy in bytes, whatever the archive holds. It is twice what a spool keeps of an attempt.
+	// maxCopy bounds the bytes that are read for one copy, whatever the archive holds. It is twice what a spool keeps of an attempt.
 	maxCopy = 128 << 20
 
 	// maxNamed is how many of the problems of one output are named in a sentence.
@@ -31,7 +32,7 @@ const (
 // Reader reads output from the archive. It is safe for concurrent use.
 type Reader struct {
 	dir     string
-	archive Objects
+	archive archive.Bucket
 	turns   chan struct{} // bounds the downloads, and so the memory
 
 	mu     sync.Mutex
@@ -39,9 +40,9 @@ type Reader struct {
 }
 
 // NewReader returns a reader that keeps copies in dir. It deletes what is there.
-func NewReader(dir string, archive Objects) *Reader {
+func NewReader(dir string, from archive.Bucket) *Reader {
 	_ = os.RemoveAll(dir) // what stays only takes space
-	return &Reader{dir: dir, archive: archive, turns: make(chan struct{}, parallel)}
+	return &Reader{dir: dir, archive: from, turns: make(chan struct{}, parallel)}
 }
 
 // Output is a local copy of what the archive has of one attempt's output. Close it when done.
@@ -84,24 +85,26 @@ func (o *Output) release() {
 
 // Open joins the ranges of an attempt that ran on a member. If the last is missing, tail takes its place: the end of
 // the output as its record has it. The error is orrery.NotFound if the archive has nothing of the attempt.
-func (r *Reader) Open(ctx context.Context, member string, a orrery.AttemptID, tail []byte) (*Output, error) {
-	folder := folderOf(member, a)
-	names, err := r.archive.List(ctx, folder)
+func (r *Reader) Open(ctx context.Context, on Origin, a orrery.AttemptID, tail []byte) (*Output, error) {
+	folder := on.folderOf(a)
+	objects, err := r.archive.List(ctx, folder)
 	if err != nil {
 		return nil, err
 	}
 	var spans []span
-	for _, name := range names {
-		if s, ok := parseSpan(strings.TrimPrefix(name, folder)); ok {
+	dropped := false
+	for _, o := range objects {
+		dropped = dropped || o.Name == droppedName
+		if s, ok := parseSpan(o.Name); ok {
 			spans = append(spans, s)
 		}
 	}
 	rest := "the archive has no more in " + folder + ": the rest was not sent, or has expired"
-	switch dropped := slices.Contains(names, folder+droppedName); {
+	switch {
 	case dropped && len(spans) == 0:
-		return nil, orrery.Errorf(orrery.NotFound, "%s dropped it before it reached the archive", member)
+		return nil, orrery.Errorf(orrery.NotFound, "%s dropped it before it reached the archive", on.Member)
 	case dropped:
-		rest = member + " dropped the rest before it reached the archive"
+		rest = on.Member + " dropped the rest before it reached the archive"
 	case len(spans) == 0:
 		return nil, orrery.Errorf(orrery.NotFound, "the archive has nothing in %s: it was not sent, or has expired", folder)
 	}
@@ -194,16 +197,18 @@ type joiner struct {
 
 // join copies each record once, from the first object that has it.
 func (j *joiner) join(ctx context.Context, spans []span) error {
+	var read int64 // damaged and overlapping objects count too: they cost as much
 	for _, s := range spans {
 		if s.to <= j.offset || j.ended {
 			continue
 		}
 		name := j.folder + s.name()
-		if j.size > maxCopy {
+		if read > maxCopy {
 			j.unread = append(j.unread, fmt.Sprintf("%s and later objects were not read: the output is longer than %d MiB", name, maxCopy>>20))
 			break
 		}
-		data, err := j.reader.archive.Get(ctx, name)
+		data, err := archive.Read(ctx, j.reader.archive, name, maxObject)
+		read += max(int64(len(data)), s.size())
 		if code := orrery.CodeOf(err); err != nil && code != orrery.NotFound && code != orrery.Invalid {
 			return err
 		}

@@ -1,6 +1,7 @@
 package offload
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
@@ -33,8 +35,8 @@ type SenderConfig struct {
 	Member  string
 	Dir     string // for its notes; created when needed
 	Spool   *spool.Spool
-	Archive Objects
-	Every   time.Duration // how often the output of a running attempt is sent; positive
+	Archive archive.Bucket // may fail with [archive.ErrNoArchive]
+	Every   time.Duration  // how often the output of a running attempt is sent; positive
 	Log     *slog.Logger
 }
 
@@ -256,11 +258,11 @@ func (s *Sender) send(ctx context.Context, a *attempt) error {
 		err, o.ends = nil, true
 	}
 	if err == nil {
-		err = s.cfg.Archive.Put(ctx, folderOf(s.cfg.Member, was.id)+name, data)
+		err = s.cfg.Archive.Put(ctx, Origin{Member: s.cfg.Member}.folderOf(was.id)+name, bytes.NewReader(data))
 	}
 	s.update(a, func() {
 		switch {
-		case errors.Is(err, ErrNoArchive), err == nil && o.ends:
+		case errors.Is(err, archive.ErrNoArchive), err == nil && o.ends:
 			s.forget(a)
 		case err != nil:
 			a.failures++
@@ -270,7 +272,7 @@ func (s *Sender) send(ctx context.Context, a *attempt) error {
 			s.advance(a, o, began)
 		}
 	})
-	if errors.Is(err, ErrNoArchive) {
+	if errors.Is(err, archive.ErrNoArchive) {
 		return nil
 	}
 	return err

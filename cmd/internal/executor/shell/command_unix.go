@@ -26,15 +26,16 @@ import (
 // command contains the parsed options of a shell attempt.
 type command struct {
 	task.Command
-	env      []orrery.Pair
-	cwd      string // "": where the supervisor is
-	su       string // user, or user:group; "": the supervisor's
-	payload  []byte // standard input; nil: none
-	timeout  time.Duration
-	memLimit int64       // bytes for all its processes; 0: none
-	keep     bool        // keep processes that it leaves running
-	detached bool        // runs outside the attempt's cgroup, and may outlive it
-	results  resultsFile // "": it hands nothing on
+	env          []orrery.Pair
+	cwd          string // "": where the supervisor is
+	su           string // user, or user:group; "": the supervisor's
+	payload      []byte // standard input; nil: none
+	timeout      time.Duration
+	memLimit     int64       // bytes for all its processes; 0: none
+	keep         bool        // keep processes that it leaves running
+	detached     bool        // runs outside the attempt's cgroup, and may outlive it
+	results      resultsFile // "": it hands nothing on
+	resultsLimit int         // in bytes
 }
 
 var shellOptions, _ = orrery.ExecutorOptions(orrery.ExecutorShell)

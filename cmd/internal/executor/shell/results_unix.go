@@ -54,7 +54,7 @@ func (r *resultFolders) remove() {
 type resultsFile string
 
 // take reads and removes the file.
-func (r resultsFile) take(u platform.User) (map[string]string, error) {
+func (r resultsFile) take(u platform.User, limit int) (map[string]string, error) {
 	if _, err := os.Lstat(string(r)); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, nil
 	}
@@ -73,5 +73,5 @@ func (r resultsFile) take(u platform.User) (map[string]string, error) {
 			err = errors.New("not a regular file")
 		}
 	}
-	return task.ReadResults(f, cause(err))
+	return task.ReadResults(f, limit, cause(err))
 }

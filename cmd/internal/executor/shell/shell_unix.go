@@ -106,7 +106,7 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 		return task.Plan{}, err
 	}
 	if !c.detached {
-		c.results = sh.results.name(u, sh.Sockets)
+		c.results, c.resultsLimit = sh.results.name(u, sh.Sockets), task.ResultsLimit(run)
 	}
 	cmd, err := newProgram(c, u, run, s)
 	if err != nil {
@@ -205,7 +205,7 @@ func (sh *Executor) run(fence orrery.Fence, cmd *program, u platform.User, c com
 		pipes.drain(drained, sh.reaper, len(left.alive) > 0)
 		left.report(out)
 		j.remove(left)
-		e.Results, e.BadResults = c.results.take(u)
+		e.Results, e.BadResults = c.results.take(u, c.resultsLimit)
 		ended(e)
 	}()
 	return j, nil

@@ -190,6 +190,8 @@ func (s *Supervisor) handle(a *session, o *supervisorpb.Order) bool {
 	switch o := o.GetBody().(type) {
 	case *supervisorpb.Order_Start:
 		s.start(o.Start)
+	case *supervisorpb.Order_Expect:
+		s.expect(o.Expect)
 	case *supervisorpb.Order_End:
 		s.stop(s.processes[orrery.Fence(o.End.GetFence())], orrery.Reason(o.End.GetReason()))
 	case *supervisorpb.Order_Lease:

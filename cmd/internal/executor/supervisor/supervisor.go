@@ -101,7 +101,6 @@ type Supervisor struct {
 	executors    map[string]task.Planner
 	journal      *journal
 	spool        *spool.Dir
-	starting     chan struct{} // for starting attempts
 	done         chan struct{} // closed when it should end
 	idle         time.Duration // how long it stays without an agent and processes
 	survivors    []string      // processes of an earlier supervisor that it may not end
@@ -116,6 +115,9 @@ type Supervisor struct {
 
 	mu          sync.Mutex
 	processes   map[orrery.Fence]*process
+	toLaunch    []*process // in the order of their orders
+	launchers   int        // goroutines that take them
+	burst       burst
 	settings    *supervisorpb.Settings
 	leaseEnd    time.Duration // end of the lease, by host.Boot; 0: not set yet
 	agent       *session      // nil: none is connected
@@ -176,8 +178,8 @@ func newSupervisor(release string, log *slog.Logger, kinds map[string]task.Plann
 	s := &Supervisor{
 		release: release, log: log, executors: kinds, journal: j, spool: dir, idle: idle, now: time.Now, boot: host.Boot, onUnrecorded: func() {},
 		processorTimeout: defaultProcessorTimeout,
-		starting:         make(chan struct{}, maxStarting), done: make(chan struct{}),
-		processes: map[orrery.Fence]*process{}, settings: &supervisorpb.Settings{}, conns: map[net.Conn]bool{},
+		done:             make(chan struct{}),
+		processes:        map[orrery.Fence]*process{}, settings: &supervisorpb.Settings{}, conns: map[net.Conn]bool{},
 	}
 	for _, held := range j.found {
 		id, fence := wire.ToAttempt(held.GetRun().GetAttempt())
@@ -209,8 +211,25 @@ func (s *Supervisor) start(o *supervisorpb.Start) {
 	case s.leaseExpired(p):
 		s.end(p, orrery.ReasonCutOff, task.Exit{})
 	default:
-		go s.launch(p)
+		if s.toLaunch = append(s.toLaunch, p); s.launchers < maxStarting {
+			s.launchers++
+			go s.launchAll()
+		}
 	}
+}
+
+// launchAll starts attempts until none waits. A goroutine for each would have to grow its stack each time.
+func (s *Supervisor) launchAll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.toLaunch) > 0 {
+		p := s.toLaunch[0]
+		s.toLaunch[0], s.toLaunch = nil, s.toLaunch[1:]
+		s.mu.Unlock()
+		s.launch(p)
+		s.mu.Lock()
+	}
+	s.launchers--
 }
 
 // confined returns the settings for an attempt: run-as has only the user that its scope allows, so files,
@@ -234,10 +253,8 @@ func (s *Supervisor) pastStartDeadline(p *process) bool {
 	return by != 0 && s.boot() >= by
 }
 
-// launch starts p as soon as fewer than maxStarting attempts are starting.
+// launch starts p.
 func (s *Supervisor) launch(p *process) {
-	s.starting <- struct{}{}
-	defer func() { <-s.starting }()
 	plan, err := s.plan(p)
 
 	s.mu.Lock()
@@ -458,6 +475,10 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 		p.result.Started = time.Time{}
 	}
 	p.failure = p.failureLine(reason, e)
+	if wait := s.burst.quietFor(p.run); wait > 0 {
+		time.AfterFunc(wait, func() { s.finalize(p, e.Results) })
+		return
+	}
 	go s.finalize(p, e.Results)
 }
 

@@ -43,6 +43,7 @@ type Order struct {
 	//	*Order_Bye
 	//	*Order_Ping
 	//	*Order_Settings
+	//	*Order_Expect
 	Body          isOrder_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -166,6 +167,15 @@ func (x *Order) GetSettings() *Settings {
 	return nil
 }
 
+func (x *Order) GetExpect() *orrerypb.ExpectCalls {
+	if x != nil {
+		if x, ok := x.Body.(*Order_Expect); ok {
+			return x.Expect
+		}
+	}
+	return nil
+}
+
 type isOrder_Body interface {
 	isOrder_Body()
 }
@@ -206,6 +216,10 @@ type Order_Settings struct {
 	Settings *Settings `protobuf:"bytes,9,opt,name=settings,proto3,oneof"` // replaces those of Hello, for attempts that start later
 }
 
+type Order_Expect struct {
+	Expect *orrerypb.ExpectCalls `protobuf:"bytes,10,opt,name=expect,proto3,oneof"` // only a hint, which older supervisors ignore
+}
+
 func (*Order_Hello) isOrder_Body() {}
 
 func (*Order_Start) isOrder_Body() {}
@@ -223,6 +237,8 @@ func (*Order_Bye) isOrder_Body() {}
 func (*Order_Ping) isOrder_Body() {}
 
 func (*Order_Settings) isOrder_Body() {}
+
+func (*Order_Expect) isOrder_Body() {}
 
 // Answer: supervisor to agent. First comes Welcome, then a Held for each process, then
 // Ready; after that, changes as they happen.
@@ -1569,7 +1585,7 @@ var File_supervisor_proto protoreflect.FileDescriptor
 
 const file_supervisor_proto_rawDesc = "" +
 	"\n" +
-	"\x10supervisor.proto\x12\x14orrery.supervisor.v1\x1a\forrery.proto\"\xec\x03\n" +
+	"\x10supervisor.proto\x12\x14orrery.supervisor.v1\x1a\forrery.proto\"\x9e\x04\n" +
 	"\x05Order\x123\n" +
 	"\x05hello\x18\x01 \x01(\v2\x1b.orrery.supervisor.v1.HelloH\x00R\x05hello\x123\n" +
 	"\x05start\x18\x02 \x01(\v2\x1b.orrery.supervisor.v1.StartH\x00R\x05start\x12-\n" +
@@ -1579,7 +1595,9 @@ const file_supervisor_proto_rawDesc = "" +
 	"\x06forget\x18\x06 \x01(\v2\x1c.orrery.supervisor.v1.ForgetH\x00R\x06forget\x12-\n" +
 	"\x03bye\x18\a \x01(\v2\x19.orrery.supervisor.v1.ByeH\x00R\x03bye\x120\n" +
 	"\x04ping\x18\b \x01(\v2\x1a.orrery.supervisor.v1.PingH\x00R\x04ping\x12<\n" +
-	"\bsettings\x18\t \x01(\v2\x1e.orrery.supervisor.v1.SettingsH\x00R\bsettingsB\x06\n" +
+	"\bsettings\x18\t \x01(\v2\x1e.orrery.supervisor.v1.SettingsH\x00R\bsettings\x120\n" +
+	"\x06expect\x18\n" +
+	" \x01(\v2\x16.orrery.v1.ExpectCallsH\x00R\x06expectB\x06\n" +
 	"\x04body\"\x91\x03\n" +
 	"\x06Answer\x129\n" +
 	"\awelcome\x18\x01 \x01(\v2\x1d.orrery.supervisor.v1.WelcomeH\x00R\awelcome\x120\n" +
@@ -1690,30 +1708,31 @@ func file_supervisor_proto_rawDescGZIP() []byte {
 
 var file_supervisor_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_supervisor_proto_goTypes = []any{
-	(*Order)(nil),               // 0: orrery.supervisor.v1.Order
-	(*Answer)(nil),              // 1: orrery.supervisor.v1.Answer
-	(*Hello)(nil),               // 2: orrery.supervisor.v1.Hello
-	(*Settings)(nil),            // 3: orrery.supervisor.v1.Settings
-	(*Welcome)(nil),             // 4: orrery.supervisor.v1.Welcome
-	(*Held)(nil),                // 5: orrery.supervisor.v1.Held
-	(*Ready)(nil),               // 6: orrery.supervisor.v1.Ready
-	(*Replaced)(nil),            // 7: orrery.supervisor.v1.Replaced
-	(*Start)(nil),               // 8: orrery.supervisor.v1.Start
-	(*End)(nil),                 // 9: orrery.supervisor.v1.End
-	(*Lease)(nil),               // 10: orrery.supervisor.v1.Lease
-	(*Leased)(nil),              // 11: orrery.supervisor.v1.Leased
-	(*Forget)(nil),              // 12: orrery.supervisor.v1.Forget
-	(*Bye)(nil),                 // 13: orrery.supervisor.v1.Bye
-	(*Ping)(nil),                // 14: orrery.supervisor.v1.Ping
-	(*Pong)(nil),                // 15: orrery.supervisor.v1.Pong
-	(*Started)(nil),             // 16: orrery.supervisor.v1.Started
-	(*Note)(nil),                // 17: orrery.supervisor.v1.Note
-	(*Life)(nil),                // 18: orrery.supervisor.v1.Life
-	(*Group)(nil),               // 19: orrery.supervisor.v1.Group
-	(*Detached)(nil),            // 20: orrery.supervisor.v1.Detached
-	nil,                         // 21: orrery.supervisor.v1.Start.SecretsEntry
-	(*orrerypb.RunAttempt)(nil), // 22: orrery.v1.RunAttempt
-	(*orrerypb.Result)(nil),     // 23: orrery.v1.Result
+	(*Order)(nil),                // 0: orrery.supervisor.v1.Order
+	(*Answer)(nil),               // 1: orrery.supervisor.v1.Answer
+	(*Hello)(nil),                // 2: orrery.supervisor.v1.Hello
+	(*Settings)(nil),             // 3: orrery.supervisor.v1.Settings
+	(*Welcome)(nil),              // 4: orrery.supervisor.v1.Welcome
+	(*Held)(nil),                 // 5: orrery.supervisor.v1.Held
+	(*Ready)(nil),                // 6: orrery.supervisor.v1.Ready
+	(*Replaced)(nil),             // 7: orrery.supervisor.v1.Replaced
+	(*Start)(nil),                // 8: orrery.supervisor.v1.Start
+	(*End)(nil),                  // 9: orrery.supervisor.v1.End
+	(*Lease)(nil),                // 10: orrery.supervisor.v1.Lease
+	(*Leased)(nil),               // 11: orrery.supervisor.v1.Leased
+	(*Forget)(nil),               // 12: orrery.supervisor.v1.Forget
+	(*Bye)(nil),                  // 13: orrery.supervisor.v1.Bye
+	(*Ping)(nil),                 // 14: orrery.supervisor.v1.Ping
+	(*Pong)(nil),                 // 15: orrery.supervisor.v1.Pong
+	(*Started)(nil),              // 16: orrery.supervisor.v1.Started
+	(*Note)(nil),                 // 17: orrery.supervisor.v1.Note
+	(*Life)(nil),                 // 18: orrery.supervisor.v1.Life
+	(*Group)(nil),                // 19: orrery.supervisor.v1.Group
+	(*Detached)(nil),             // 20: orrery.supervisor.v1.Detached
+	nil,                          // 21: orrery.supervisor.v1.Start.SecretsEntry
+	(*orrerypb.ExpectCalls)(nil), // 22: orrery.v1.ExpectCalls
+	(*orrerypb.RunAttempt)(nil),  // 23: orrery.v1.RunAttempt
+	(*orrerypb.Result)(nil),      // 24: orrery.v1.Result
 }
 var file_supervisor_proto_depIdxs = []int32{
 	2,  // 0: orrery.supervisor.v1.Order.hello:type_name -> orrery.supervisor.v1.Hello
@@ -1725,29 +1744,30 @@ var file_supervisor_proto_depIdxs = []int32{
 	13, // 6: orrery.supervisor.v1.Order.bye:type_name -> orrery.supervisor.v1.Bye
 	14, // 7: orrery.supervisor.v1.Order.ping:type_name -> orrery.supervisor.v1.Ping
 	3,  // 8: orrery.supervisor.v1.Order.settings:type_name -> orrery.supervisor.v1.Settings
-	4,  // 9: orrery.supervisor.v1.Answer.welcome:type_name -> orrery.supervisor.v1.Welcome
-	5,  // 10: orrery.supervisor.v1.Answer.held:type_name -> orrery.supervisor.v1.Held
-	6,  // 11: orrery.supervisor.v1.Answer.ready:type_name -> orrery.supervisor.v1.Ready
-	16, // 12: orrery.supervisor.v1.Answer.started:type_name -> orrery.supervisor.v1.Started
-	5,  // 13: orrery.supervisor.v1.Answer.ended:type_name -> orrery.supervisor.v1.Held
-	7,  // 14: orrery.supervisor.v1.Answer.replaced:type_name -> orrery.supervisor.v1.Replaced
-	15, // 15: orrery.supervisor.v1.Answer.pong:type_name -> orrery.supervisor.v1.Pong
-	3,  // 16: orrery.supervisor.v1.Hello.settings:type_name -> orrery.supervisor.v1.Settings
-	22, // 17: orrery.supervisor.v1.Held.run:type_name -> orrery.v1.RunAttempt
-	23, // 18: orrery.supervisor.v1.Held.ended:type_name -> orrery.v1.Result
-	22, // 19: orrery.supervisor.v1.Start.run:type_name -> orrery.v1.RunAttempt
-	21, // 20: orrery.supervisor.v1.Start.secrets:type_name -> orrery.supervisor.v1.Start.SecretsEntry
-	18, // 21: orrery.supervisor.v1.Note.life:type_name -> orrery.supervisor.v1.Life
-	19, // 22: orrery.supervisor.v1.Note.group:type_name -> orrery.supervisor.v1.Group
-	5,  // 23: orrery.supervisor.v1.Note.ended:type_name -> orrery.supervisor.v1.Held
-	12, // 24: orrery.supervisor.v1.Note.forget:type_name -> orrery.supervisor.v1.Forget
-	20, // 25: orrery.supervisor.v1.Note.detached:type_name -> orrery.supervisor.v1.Detached
-	3,  // 26: orrery.supervisor.v1.Detached.settings:type_name -> orrery.supervisor.v1.Settings
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	22, // 9: orrery.supervisor.v1.Order.expect:type_name -> orrery.v1.ExpectCalls
+	4,  // 10: orrery.supervisor.v1.Answer.welcome:type_name -> orrery.supervisor.v1.Welcome
+	5,  // 11: orrery.supervisor.v1.Answer.held:type_name -> orrery.supervisor.v1.Held
+	6,  // 12: orrery.supervisor.v1.Answer.ready:type_name -> orrery.supervisor.v1.Ready
+	16, // 13: orrery.supervisor.v1.Answer.started:type_name -> orrery.supervisor.v1.Started
+	5,  // 14: orrery.supervisor.v1.Answer.ended:type_name -> orrery.supervisor.v1.Held
+	7,  // 15: orrery.supervisor.v1.Answer.replaced:type_name -> orrery.supervisor.v1.Replaced
+	15, // 16: orrery.supervisor.v1.Answer.pong:type_name -> orrery.supervisor.v1.Pong
+	3,  // 17: orrery.supervisor.v1.Hello.settings:type_name -> orrery.supervisor.v1.Settings
+	23, // 18: orrery.supervisor.v1.Held.run:type_name -> orrery.v1.RunAttempt
+	24, // 19: orrery.supervisor.v1.Held.ended:type_name -> orrery.v1.Result
+	23, // 20: orrery.supervisor.v1.Start.run:type_name -> orrery.v1.RunAttempt
+	21, // 21: orrery.supervisor.v1.Start.secrets:type_name -> orrery.supervisor.v1.Start.SecretsEntry
+	18, // 22: orrery.supervisor.v1.Note.life:type_name -> orrery.supervisor.v1.Life
+	19, // 23: orrery.supervisor.v1.Note.group:type_name -> orrery.supervisor.v1.Group
+	5,  // 24: orrery.supervisor.v1.Note.ended:type_name -> orrery.supervisor.v1.Held
+	12, // 25: orrery.supervisor.v1.Note.forget:type_name -> orrery.supervisor.v1.Forget
+	20, // 26: orrery.supervisor.v1.Note.detached:type_name -> orrery.supervisor.v1.Detached
+	3,  // 27: orrery.supervisor.v1.Detached.settings:type_name -> orrery.supervisor.v1.Settings
+	28, // [28:28] is the sub-list for method output_type
+	28, // [28:28] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_supervisor_proto_init() }
@@ -1765,6 +1785,7 @@ func file_supervisor_proto_init() {
 		(*Order_Bye)(nil),
 		(*Order_Ping)(nil),
 		(*Order_Settings)(nil),
+		(*Order_Expect)(nil),
 	}
 	file_supervisor_proto_msgTypes[1].OneofWrappers = []any{
 		(*Answer_Welcome)(nil),

@@ -9,6 +9,7 @@ import (
 	"github.com/kballard/go-shellquote"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -72,14 +73,22 @@ func (v *Variables) Set(name, value string) {
 	v.Lines[i] = name + "=" + value
 }
 
+// ResultsLimit returns how many bytes of results an attempt may write. A test run does not know the jobs after it.
+func ResultsLimit(run *orrerypb.RunAttempt) int {
+	if run.GetHandOver().GetList() || IsTest(orrery.Fence(run.GetAttempt().GetFence())) {
+		return job.MaxResultsWithList
+	}
+	return orrery.MaxValueBytes
+}
+
 // ReadResults parses the file $ORRERY_RESULTS, unless err says why it could not be opened. Nothing is masked yet.
-func ReadResults(file io.Reader, err error) (map[string]string, error) {
+func ReadResults(file io.Reader, limit int, err error) (map[string]string, error) {
 	var content []byte
 	if err == nil {
-		content, err = io.ReadAll(io.LimitReader(file, orrery.MaxValueBytes+1))
+		content, err = io.ReadAll(io.LimitReader(file, int64(limit)+1))
 	}
 	if err != nil {
 		return nil, orrery.Invalidf("results: read $%s: %v", orrery.ResultsVariable, err)
 	}
-	return orrery.ParseResults(content)
+	return job.ParseResultsUpTo(content, limit)
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -33,6 +34,10 @@ type Plan struct {
 	// Start starts the attempt. If that succeeds, ended is called once, from another goroutine, when the
 	// attempt is over and all its output was written.
 	Start func(out *Output, ended func(Exit)) (Task, error)
+
+	// Connect is set if the executor can connect in advance. It opens connections for n such attempts that are due at
+	// an instant, and returns by then. Failures are not reported: the attempts connect by themselves.
+	Connect func(n int, due time.Time)
 
 	// CleanUp is set if the task is detached: it outlives the supervisor, and the next one takes it over.
 	// It frees what the task has left, and is called when the result is on disk, possibly again.
@@ -115,14 +120,18 @@ func (i Identity) Key(of string) string {
 	return strings.TrimPrefix(i.cluster+"-"+key, "-")
 }
 
-// Headers returns the identity as HTTP headers.
-func (i Identity) Headers() map[string]string {
-	all := map[string]string{
-		"Idempotency-Key": i.Key(orrery.KeyOfAttempt), "X-Orrery-Job": i.job, "X-Orrery-Execution": i.execution, "X-Orrery-Due": i.due,
-		"X-Orrery-Attempt": i.attempt, "X-Orrery-Fence": i.fence, "X-Orrery-Cause": i.cause, "X-Orrery-Date": i.date, "traceparent": i.trace,
+// Headers yields the identity as HTTP headers, by name and value.
+func (i Identity) Headers() iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for _, h := range [...][2]string{
+			{"Idempotency-Key", i.Key(orrery.KeyOfAttempt)}, {"X-Orrery-Job", i.job}, {"X-Orrery-Execution", i.execution}, {"X-Orrery-Due", i.due},
+			{"X-Orrery-Attempt", i.attempt}, {"X-Orrery-Fence", i.fence}, {"X-Orrery-Cause", i.cause}, {"X-Orrery-Date", i.date}, {"traceparent", i.trace},
+		} {
+			if h[1] != "" && !yield(h[0], h[1]) {
+				return
+			}
+		}
 	}
-	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
-	return all
 }
 
 // Environment returns the identity and the plain parameters as environment variables, and the ends of
@@ -140,6 +149,11 @@ func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
 		{Name: "ORRERY_ATTEMPT", Value: i.attempt},
 		{Name: FenceVariable, Value: i.fence},
 		{Name: "ORRERY_CAUSE", Value: i.cause},
+	}
+	if run.GetTotal() > 0 || IsTest(orrery.Fence(run.GetAttempt().GetFence())) { // an older leader does not say
+		env = append(env,
+			orrery.Pair{Name: "ORRERY_INDEX", Value: strconv.Itoa(int(run.GetIndex()))},
+			orrery.Pair{Name: "ORRERY_TOTAL", Value: strconv.Itoa(max(int(run.GetTotal()), 1))})
 	}
 	if i.trace != "" {
 		env = append(env, orrery.Pair{Name: "TRACEPARENT", Value: i.trace})

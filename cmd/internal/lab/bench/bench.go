@@ -61,22 +61,26 @@ var Measurements = []Measurement{
 	{"writes", "job writes per second over the API, as the number of jobs grows", true, (*Bench).writes},
 	{"executions", "executions of the http executor at several rates: lateness and leader memory", true, (*Bench).executions},
 	{"lateness", "the same, at 100 per second only", true, (*Bench).lateness},
-	{"burst", "1000 calls due at the same time, or as many as --rate, every five seconds, beside a bare loop", false, (*Bench).burst},
+	{"burst", "400, 800 and 1200 calls due at the same time, or as many as --rate, every five seconds, beside a bare loop", false, (*Bench).burst},
 	{"calendar", "executions of cron jobs that are due every second, without and with a calendar", false, (*Bench).calendar},
 	{"bookings", "scheduled executions, then booked ones beside many bookings that wait: lateness and leader memory", false, (*Bench).bookings},
 	{"lock", "executions without and with 1000 others that wait for one resource", false, (*Bench).lock},
 	{"recording", "CPU time of the agents with and without recording, alternating", false, (*Bench).recording},
 	{"failover", "leaders killed under load: time without executions, and executions lost or duplicated", false, (*Bench).failover},
 	{"graceful", "the same, with leaders that shut down", false, (*Bench).graceful},
-	{"scale", "jobs that never run: memory, listing time, cold start time", false, (*Bench).scale},
+	{"scale", "many daily jobs: memory, disk, reads and how they delay a start, takeover, cold start, restore", false, (*Bench).scale},
 	{"shell", "executions of the command true by the shell executor, at increasing rates, beside a bare loop", false, (*Bench).shell},
 	{"midnight", "100 such commands due at the same time, or as many as --rate, every five seconds", false, (*Bench).midnight},
+	{"items", "one run of 1024 items of true, or as many as --rate, beside separate runs; and how late other jobs start meanwhile", false, (*Bench).items},
+	{"remote", "start delay on a remote worker beside that on a member, near and far; and what 500 idle ones, or as many as --rate, cost each server", false, (*Bench).remote},
 }
 
 // Bench runs measurements.
 type Bench struct {
 	opts Options
 	http *http.Client
+
+	adminToken string // that started clusters require; "": none
 }
 
 // New returns a Bench. It does not start anything.
@@ -171,6 +175,8 @@ type Result struct {
 	Notes       []string  `json:"notes,omitempty"`
 
 	Former *Result `json:"former,omitempty"` // an earlier result; its rows are shown below those with the same name
+
+	tall bool // its table has a column for each row, because the figures are many
 }
 
 // Row has the figures for one condition, such as a rate.
@@ -223,31 +229,13 @@ func (r Result) WriteText(w io.Writer) error {
 	fmt.Fprintf(w, "%s; %d cores, load %.1f before, %.1f after; %s, took %.0f s\n",
 		r.Cluster, r.Cores, r.LoadBefore, r.LoadAfter, r.Began.UTC().Format("2006-01-02 15:04:05Z"), time.Duration(r.Took).Seconds())
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	var columns []Figure
-	rows := r.compared()
-	for _, row := range rows {
-		for _, f := range row.Figures {
-			if !slices.ContainsFunc(columns, func(c Figure) bool { return c.Name == f.Name }) {
-				columns = append(columns, f)
-			}
-		}
+	cells := cellsOf(r.compared())
+	if r.tall {
+		cells = transposed(cells)
 	}
-	fmt.Fprint(tw, "\t")
-	for _, c := range columns {
-		fmt.Fprintf(tw, "%s\t", strings.TrimSpace(c.Name+" "+c.Unit))
+	for _, line := range cells {
+		fmt.Fprintf(tw, "%s\t\n", strings.Join(line, "\t"))
 	}
-	for _, row := range rows {
-		fmt.Fprintf(tw, "\n%s\t", row.At)
-		for _, c := range columns {
-			i := slices.IndexFunc(row.Figures, func(f Figure) bool { return f.Name == c.Name })
-			if i < 0 {
-				fmt.Fprint(tw, "-\t")
-				continue
-			}
-			fmt.Fprintf(tw, "%s\t", short(row.Figures[i].Value))
-		}
-	}
-	fmt.Fprintln(tw)
 	for _, note := range r.Notes {
 		fmt.Fprintln(tw, note)
 	}
@@ -256,6 +244,37 @@ func (r Result) WriteText(w io.Writer) error {
 	}
 	fmt.Fprintln(tw)
 	return tw.Flush()
+}
+
+// cellsOf returns a line of headings, and a line for each row.
+func cellsOf(rows []Row) [][]string {
+	var names []string
+	cells := [][]string{{""}}
+	for _, row := range rows {
+		for _, f := range row.Figures {
+			if !slices.Contains(names, f.Name) {
+				names, cells[0] = append(names, f.Name), append(cells[0], strings.TrimSpace(f.Name+" "+f.Unit))
+			}
+		}
+	}
+	for _, row := range rows {
+		line := append([]string{row.At}, slices.Repeat([]string{"-"}, len(names))...)
+		for _, f := range row.Figures {
+			line[1+slices.Index(names, f.Name)] = short(f.Value)
+		}
+		cells = append(cells, line)
+	}
+	return cells
+}
+
+func transposed(cells [][]string) [][]string {
+	columns := make([][]string, len(cells[0]))
+	for _, line := range cells {
+		for i, cell := range line {
+			columns[i] = append(columns[i], cell)
+		}
+	}
+	return columns
 }
 
 // compared returns the rows, each followed by the matching row of the earlier result.

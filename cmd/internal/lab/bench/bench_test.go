@@ -21,6 +21,21 @@ import (
 // patient is longer than any step takes on a busy machine.
 const patient = 2 * time.Minute
 
+func TestRemoteWorkersAreMeasured_long(t *testing.T) {
+	longtest.Only(t)
+	programs, err := live.Build{}.Make(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func(usual time.Duration) { warmup = usual }(warmup)
+	warmup = 0
+	b := New(Options{Program: programs.Agent, Servers: 3, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Duration: time.Second, Rates: []int{5}, Say: t.Logf})
+	r, err := b.Run(t.Context(), measurement(t, "remote"))
+	if err != nil || len(r.Rows) != 9 || slices.ContainsFunc(r.Rows[:4], func(row Row) bool { return row.Figures[0].Value <= 0 }) {
+		t.Errorf("%v: %v", err, r)
+	}
+}
+
 func TestARealClusterIsMeasured_long(t *testing.T) {
 	longtest.Only(t)
 	programs, err := live.Build{}.Make(t.Context()) // as slow as the compiler
@@ -54,6 +69,12 @@ func TestARealClusterIsMeasured_long(t *testing.T) {
 			}
 		})
 	}
+	all.Go(func() {
+		r, err := b.Run(ctx, measurement(t, "items"))
+		if err != nil || len(r.Rows) != 6 || slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Figures[0].Value <= 0 }) {
+			t.Errorf("items: %v: %v", err, r)
+		}
+	})
 	for name, rows := range map[string]int{"executions": 3, "calendar": 2, "bookings": 2, "lock": 2} {
 		m := measurement(t, name)
 		all.Go(func() {
@@ -107,6 +128,7 @@ func TestSinkTalliesCalls(t *testing.T) {
 		r := httptest.NewRequest("GET", "/", nil)
 		r.Header.Set("X-Orrery-Job", jobName(job))
 		r.Header.Set("X-Orrery-Due", due.UTC().Format(time.RFC3339Nano))
+		r.Header.Set("X-Orrery-Attempt", fmt.Sprintf("%d.0.1", len(s.calls)+1))
 		s.ServeHTTP(httptest.NewRecorder(), r)
 	}
 	for job := range 4 {
@@ -119,6 +141,10 @@ func TestSinkTalliesCalls(t *testing.T) {
 	v := load.evaluate(from, from.Add(2*time.Second))
 	if v.due != 8 || v.missed != 3 || len(v.lateness) != 5 || s.doubled() != 1 {
 		t.Errorf("judged %d due, %d missed, %d late, %d doubled; want 8, 3, 5, 1", v.due, v.missed, len(v.lateness), s.doubled())
+	}
+	var r Result
+	if s.noteDoubled(&r); len(r.Notes) != 1 || !strings.HasSuffix(r.Notes[0], jobName(3)+", by attempt 4.0.1 and then by 5.0.1") {
+		t.Errorf("the notes are %q", r.Notes)
 	}
 	if !slices.IsSorted(v.lateness) || v.lateness[0] < 40*time.Second {
 		t.Errorf("lateness is %v", v.lateness)

@@ -48,7 +48,7 @@ func (b *Bench) start(ctx context.Context) (*cluster, error) {
 	maps.Copy(settings, b.opts.Settings)
 	c.live, err = live.New(live.Options{
 		Programs: live.Programs{Agent: b.opts.Program}, Servers: b.opts.Servers, Dir: dir, Settings: settings, Direct: !b.opts.Links,
-		Env: b.environment(),
+		Env: b.environment(), Token: b.adminToken,
 	})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
@@ -61,11 +61,15 @@ func (b *Bench) start(ctx context.Context) (*cluster, error) {
 
 // up starts all members that are down, and waits until the leader answers.
 func (c *cluster) up(ctx context.Context) (took time.Duration, err error) {
+	return c.upWithin(ctx, stepTimeout)
+}
+
+func (c *cluster) upWithin(ctx context.Context, timeout time.Duration) (took time.Duration, err error) {
 	began := time.Now()
 	if err := c.live.Start(); err != nil {
 		return 0, err
 	}
-	err = poll(ctx, func(ctx context.Context) error {
+	err = pollEvery(ctx, 5*time.Millisecond, timeout, func(ctx context.Context) error {
 		leader, err := c.live.Ready(ctx)
 		if err != nil {
 			return err
@@ -173,7 +177,7 @@ func (c *cluster) request(ctx context.Context, method, url string, body io.Reade
 	if body != nil {
 		request.Header.Set("Content-Type", "application/json")
 	}
-	if token := c.bench.opts.Token; token != "" {
+	if token := cmp.Or(c.bench.adminToken, c.bench.opts.Token); token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
 	return request, nil

@@ -6,10 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"time"
@@ -41,35 +39,13 @@ func (b *Bench) executions(ctx context.Context, r *Result) error {
 	})
 }
 
-// burst measures how late calls arrive that are due at the same instant. The same calls without a cluster come first,
-// as the limit.
-func (b *Bench) burst(ctx context.Context, r *Result) error {
-	return b.eachRate([]int{1_000}, func(jobs int) error {
-		s, err := b.listen(ctx)
-		if err != nil {
-			return err
-		}
-		defer s.close()
-		var lateness []time.Duration
-		for range bareBursts {
-			t := periodicLoad{jobs: jobs, period: time.Second, anchor: time.Now(), sink: s}
-			if err := t.callBare(ctx); err != nil {
-				return err
-			}
-			lateness = append(lateness, t.evaluate(t.anchor, t.anchor.Add(t.period)).lateness...)
-		}
-		slices.Sort(lateness)
-		r.add(fmt.Sprintf("%d in a bare loop", jobs), millis("p50", quantile(lateness, .5)), millis("p99", quantile(lateness, .99)))
-		return b.load(ctx, r, periodicLoad{jobs: jobs, period: 5 * time.Second})
-	})
-}
-
 // load measures one load on a new cluster.
 func (b *Bench) load(ctx context.Context, r *Result, t periodicLoad) error {
 	return b.withCluster(ctx, func(c *cluster) error {
 		return c.underLoad(ctx, &t, func() error {
 			row, err := c.measureLoad(ctx, t)
 			r.Rows = append(r.Rows, row)
+			t.sink.noteDoubled(r)
 			return err
 		})
 	})
@@ -143,11 +119,10 @@ func (c *cluster) measureLoad(ctx context.Context, t periodicLoad) (Row, error) 
 		}
 	}
 	to, after := time.Now(), c.cpuUsage()
-	reached := t.evaluate(from, to)
 	v := t.settle(ctx, from, to, gracePeriod)
 	seconds := to.Sub(from).Seconds()
 	row.Figures = []Figure{
-		perSecond("executed", float64(len(reached.lateness))/seconds),
+		perSecond("executed", float64(t.sink.arrivals(from, to))/seconds),
 		millis("p50", quantile(v.lateness, .5)), millis("p99", quantile(v.lateness, .99)), millis("worst", quantile(v.lateness, 1)),
 		count("due", v.due), count("missed", v.missed), count("doubled", t.sink.doubled()),
 		mebibytes("leader at first", rss[0]), mebibytes("in the middle", rss[len(rss)/2]), mebibytes("at last", rss[len(rss)-1]),
@@ -202,6 +177,7 @@ func (b *Bench) stopLeaders(ctx context.Context, r *Result, how string, end func
 				millis("latest p50", quantile(waits, .5)), millis("latest worst", quantile(waits, 1)),
 				count("due", v.due), count("lost", v.missed), count("doubled", t.sink.doubled()), Figure{"for", to.Sub(from).Seconds(), "s"})
 			r.note("gap: from the signal to the first call that was due after it; latest: the worst lateness of calls due in the %v after the signal", aftermath)
+			t.sink.noteDoubled(r)
 			if v.missed > 0 || t.sink.doubled() > 0 {
 				failed = errors.Join(failed, c.keepRecordings(r))
 			}
@@ -264,96 +240,6 @@ func (b *Bench) writes(ctx context.Context, r *Result) error {
 		}
 		return nil
 	})
-}
-
-// scale measures the cost of many idle jobs.
-func (b *Bench) scale(ctx context.Context, r *Result) error {
-	for _, jobs := range b.opts.Jobs {
-		err := b.withCluster(ctx, func(c *cluster) error {
-			row, err := c.measureScale(ctx, jobs)
-			r.Rows = append(r.Rows, row)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// listSamples is how often each listing is timed.
-const listSamples = 9
-
-// read times a GET with the given Accept-Encoding.
-func (c *cluster) read(ctx context.Context, url, encoding string) (time.Duration, error) {
-	request, err := c.request(ctx, "GET", url, nil)
-	if err != nil {
-		return 0, err
-	}
-	request.Header.Set("Accept-Encoding", encoding)
-	began := time.Now()
-	response, err := c.bench.http.Do(request)
-	if err != nil {
-		return 0, err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return 0, fmt.Errorf("GET %s: %s", url, response.Status)
-	}
-	_, err = io.Copy(io.Discard, response.Body)
-	return time.Since(began), err
-}
-
-func (c *cluster) measureScale(ctx context.Context, jobs int) (Row, error) {
-	row := Row{At: fmt.Sprintf("%d jobs", jobs)}
-	say := c.bench.opts.Say
-	add := func(f Figure) { row.Figures = append(row.Figures, f) }
-	add(millis("first leader", c.startup))
-	say("writing %d jobs", jobs)
-	_, took, err := c.put(ctx, 0, jobs, idle)
-	if err != nil {
-		return row, err
-	}
-	add(perSecond("written", float64(jobs)/took.Seconds()))
-	say("measuring memory and lists")
-	leader := c.leaderURL(ctx)
-	m, err := c.metrics(ctx, leader)
-	if err != nil {
-		return row, err
-	}
-	add(mebibytes("leader as written", m["process_resident_memory_bytes"]))
-	for _, list := range []struct{ name, path, encoding string }{
-		{"list all", "/v1/jobs", "identity"}, {"list all, packed", "/v1/jobs", "gzip"},
-		{"page of 100", "/v1/jobs?_start=0&_end=100", "gzip"}, {"late page of 100", fmt.Sprintf("/v1/jobs?_start=%d&_end=%d", jobs-100, jobs), "gzip"},
-	} {
-		took := make([]time.Duration, listSamples)
-		for i := range took {
-			if took[i], err = c.read(ctx, leader+list.path, list.encoding); err != nil {
-				return row, err
-			}
-		}
-		slices.Sort(took)
-		add(millis(list.name, quantile(took, .5)))
-	}
-	say("restarting all servers")
-	for _, m := range c.live.Servers() {
-		m.Kill()
-	}
-	cold, err := c.up(ctx)
-	if err != nil {
-		return row, err
-	}
-	add(millis("cold start", cold))
-	leader = c.leaderURL(ctx)
-	if err := c.call(ctx, leader, "GET", "/debug/pprof/heap?gc=1", nil, nil); err != nil {
-		return row, err
-	}
-	if m, err = c.metrics(ctx, leader); err != nil {
-		return row, err
-	}
-	add(mebibytes("leader after it", m["process_resident_memory_bytes"]))
-	add(mebibytes("its live heap", m["go_memstats_heap_alloc_bytes"]))
-	return row, nil
 }
 
 // The two clusters alternate in turns so short that other load on this machine affects both alike. Each turn is

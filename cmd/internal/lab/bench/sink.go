@@ -3,7 +3,6 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +26,8 @@ type sink struct {
 
 	mu         sync.Mutex
 	calls      map[dueTime]arrival
-	duplicates int // duplicate calls
+	duplicates int    // duplicate calls
+	example    string // the first of them
 }
 
 // dueTime identifies one expected execution.
@@ -69,15 +69,18 @@ func (s *sink) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return // not from our jobs
 	}
+	attempt := r.Header.Get("X-Orrery-Attempt")
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a, again := s.calls[key]; again {
-		s.duplicates++
+		if s.duplicates++; s.duplicates == 1 {
+			s.example = fmt.Sprintf("%s, by attempt %s and then by %s", key.job, a.attempt, attempt)
+		}
 		a.again++
 		s.calls[key] = a
 		return
 	}
-	s.calls[key] = arrival{at: now, attempt: r.Header.Get("X-Orrery-Attempt")}
+	s.calls[key] = arrival{at: now, attempt: attempt}
 }
 
 // tally summarizes what happened to a set of due times.
@@ -86,6 +89,14 @@ type tally struct {
 	doubled     int
 	first       time.Time       // the earliest call
 	lateness    []time.Duration // of those that arrived, sorted
+}
+
+// delays returns how late the calls were, and how many were due and missed.
+func (v tally) delays() []Figure {
+	return []Figure{
+		millis("p50", quantile(v.lateness, .5)), millis("p99", quantile(v.lateness, .99)), millis("worst", quantile(v.lateness, 1)),
+		count("due", v.due), count("missed", v.missed),
+	}
 }
 
 func (s *sink) evaluate(dues iter.Seq[dueTime]) (v tally) {
@@ -108,10 +119,32 @@ func (s *sink) evaluate(dues iter.Seq[dueTime]) (v tally) {
 	return v
 }
 
+// arrivals counts the calls that arrived in [from, to), whenever they were due.
+func (s *sink) arrivals(from, to time.Time) (n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range s.calls {
+		if !a.at.Before(from) && a.at.Before(to) {
+			n++
+		}
+	}
+	return n
+}
+
 func (s *sink) doubled() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.duplicates
+}
+
+// noteDoubled names the attempts of the first duplicate call, if there is one. They tell a repeated request from a retry,
+// and both from a due time that was fired twice.
+func (s *sink) noteDoubled(r *Result) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.duplicates > 0 {
+		r.note("the first doubled call: %s", s.example)
+	}
 }
 
 // periodicLoad is a set of jobs that call a sink once per period. They start together at the anchor, or spread over
@@ -123,6 +156,7 @@ type periodicLoad struct {
 	cron   bool     // a cron schedule, which days require, instead of @every; only for a period of 1s without spread
 	except []string // the calendars on whose dates the jobs do not run
 	booked bool     // the jobs have no schedule, but a booking for each due time
+	tags   map[string]string
 	anchor time.Time
 	sink   *sink
 
@@ -149,43 +183,25 @@ func (t periodicLoad) job(i int) job {
 	if t.booked {
 		j["schedule"] = "@manually"
 	}
+	if t.tags != nil {
+		j["tags"] = t.tags
+	}
 	if t.except != nil {
 		j["days"] = map[string]any{"except": t.except}
 	}
 	return j
 }
 
-// callBare makes the calls for the anchor itself, all at once and on new connections.
-func (t periodicLoad) callBare(ctx context.Context) error {
-	transport := &http.Transport{MaxIdleConnsPerHost: t.jobs}
-	defer transport.CloseIdleConnections()
-	errs := make([]error, t.jobs)
-	var all sync.WaitGroup
-	for i := range t.jobs {
-		all.Go(func() {
-			request, _ := http.NewRequestWithContext(ctx, "GET", t.sink.url, nil) // the URL is our own
-			request.Header.Set("X-Orrery-Job", jobName(i))
-			request.Header.Set("X-Orrery-Due", t.anchor.Format(time.RFC3339Nano))
-			var response *http.Response
-			if response, errs[i] = transport.RoundTrip(request); errs[i] == nil {
-				response.Body.Close()
-			}
-		})
-	}
-	all.Wait()
-	return cmp.Or(errs...)
-}
-
 // dues yields the due times in [from, to).
 func (t periodicLoad) dues(from, to time.Time) iter.Seq[dueTime] {
 	return func(yield func(dueTime) bool) {
 		for i := range t.jobs {
-			first := t.anchor.Add(t.offset(i))
+			name, first := jobName(i), t.anchor.Add(t.offset(i))
 			if late := from.Sub(first); late > 0 {
 				first = first.Add((late + t.period - 1) / t.period * t.period)
 			}
 			for due := first; due.Before(to); due = due.Add(t.period) {
-				if !yield(dueTime{jobName(i), due.UnixNano()}) {
+				if !yield(dueTime{name, due.UnixNano()}) {
 					return
 				}
 			}
@@ -195,11 +211,12 @@ func (t periodicLoad) dues(from, to time.Time) iter.Seq[dueTime] {
 
 func (t periodicLoad) evaluate(from, to time.Time) tally { return t.sink.evaluate(t.dues(from, to)) }
 
-// settle waits until no call is missing, for at most timeout.
+// settle waits until no call is missing, for at most timeout. It uses little of a core, which the cluster may need.
 func (t periodicLoad) settle(ctx context.Context, from, to time.Time, timeout time.Duration) tally {
 	for end := time.Now().Add(timeout); ; {
+		began := time.Now()
 		v := t.evaluate(from, to)
-		if v.missed == 0 || time.Now().After(end) || sleep(ctx, 100*time.Millisecond) != nil {
+		if v.missed == 0 || time.Now().After(end) || sleep(ctx, max(100*time.Millisecond, 50*time.Since(began))) != nil {
 			return v
 		}
 	}

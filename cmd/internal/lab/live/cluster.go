@@ -37,6 +37,7 @@ type Options struct {
 	Settings map[string]any               // configuration keys for every member
 	Own      map[string]map[string]any    // configuration keys by member
 	Env      []string                     // NAME=VALUE for every member, besides this process's environment
+	Token    string                       // of an admin: members require it, and their methods send it; "": none
 	Seed     uint64                       // for random events on the links
 	Direct   bool                         // no relays: faster, but links cannot fail
 	Disk     int64                        // size of a separate disk for each member in bytes, which needs root; 0 uses this machine's disk

@@ -24,6 +24,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
 
 // Member is one machine of a cluster: its address, its disk, and its processes.
@@ -223,6 +225,9 @@ func (m *Member) settings() map[string]any {
 	}
 	if len(m.Tags) > 0 {
 		s["tags"] = m.Tags
+	}
+	if c.opts.Token != "" {
+		s["api-token"] = []string{auth.TokenLine("admin", "admin", c.opts.Token)}
 	}
 	maps.Copy(s, c.opts.Settings)
 	maps.Copy(s, c.opts.Own[m.Name])
@@ -479,6 +484,9 @@ func (m *Member) Exchange(ctx context.Context, method, path string, header http.
 	r, err := http.NewRequestWithContext(ctx, method, m.URL()+path, bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, nil, err
+	}
+	if token := m.cluster.opts.Token; token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	for name, values := range header {
 		r.Header[name] = values

@@ -28,17 +28,25 @@ var refused = map[string]string{
 	"config: {stop-timeout: soon}":    "soon",
 	"serviceMonitor: {enabled: true}": "tokenSecret",
 	"extraVolumes: [{name: scripts}]": "mountPath",
+
+	"config: {connect: x}":                                  "remote.connect",
+	"remote: {workers: 2}":                                  "remote.connect: missing",
+	"remote: {connect: 'http://lb'}":                        "HTTPS",
+	"{remote: {connect: 'https://lb'}, agents: 2}":          "remote.workers",
+	"{remote: {connect: 'https://lb'}, ingress: {host: a}}": "ingress.host",
 }
 
 // checkChart verifies that the chart equals the manifests by default, is valid with every value set, and rejects
 // wrong values.
 func checkChart(manifests resmap.ResMap) error {
-	plain, err := renderChart("orrery", "")
-	if err != nil {
-		return err
-	}
-	if diff := cmp.Diff(byName(manifests), byName(plain)); diff != "" {
-		return fmt.Errorf("-deploy/kubernetes +deploy/helm:\n%s", diff)
+	for _, values := range []string{"", "remote: null"} { // the second as after helm upgrade --reuse-values
+		plain, err := renderChart("orrery", values)
+		if err != nil {
+			return err
+		}
+		if diff := cmp.Diff(byName(manifests), byName(plain)); diff != "" {
+			return fmt.Errorf("-deploy/kubernetes +deploy/helm:\n%s", diff)
+		}
 	}
 	values, err := os.ReadFile("cmd/internal/lab/manifests/testdata/values.yaml")
 	if err != nil {
@@ -50,6 +58,11 @@ func checkChart(manifests resmap.ResMap) error {
 	}
 	if err != nil {
 		return fmt.Errorf("with all values: %w", err)
+	}
+	for values, want := range remoteReleases {
+		if err := checkRemote(values, want); err != nil {
+			return fmt.Errorf("with %s: %w", values, err)
+		}
 	}
 	for values, want := range refused {
 		if _, err := renderChart("orrery", values); err == nil || !strings.Contains(err.Error(), want) {

@@ -57,16 +57,23 @@ type objects struct {
 	ingresses []networking.Ingress
 }
 
-func checkObjects(rendered resmap.ResMap) error {
-	var all objects
+func decode(rendered resmap.ResMap) (all objects, _ error) {
 	for _, r := range rendered.Resources() {
 		text, err := r.AsYAML()
 		if err == nil {
 			err = all.add(r.GetKind(), text)
 		}
 		if err != nil {
-			return fmt.Errorf("%s %s: %w", r.GetKind(), r.GetName(), err)
+			return all, fmt.Errorf("%s %s: %w", r.GetKind(), r.GetName(), err)
 		}
+	}
+	return all, nil
+}
+
+func checkObjects(rendered resmap.ResMap) error {
+	all, err := decode(rendered)
+	if err != nil {
+		return err
 	}
 	if len(all.sets) == 0 || len(all.budgets) != 1 {
 		return fmt.Errorf("%d stateful sets and %d budgets, want a budget for the first set", len(all.sets), len(all.budgets))
@@ -144,7 +151,7 @@ func (o *objects) checkReferences(members apps.StatefulSet) error {
 		ports = append(ports, intstr.FromString(p.Name), intstr.FromInt32(p.ContainerPort))
 	}
 	for _, probe := range []*core.Probe{agent.LivenessProbe, agent.ReadinessProbe} {
-		if !slices.Contains(ports, probe.HTTPGet.Port) {
+		if probe.Exec == nil && !slices.Contains(ports, probe.HTTPGet.Port) {
 			fail("%s is probed on port %v, which the container does not expose", probe.HTTPGet.Path, probe.HTTPGet.Port)
 		}
 	}
@@ -160,7 +167,7 @@ func (o *objects) checkReferences(members apps.StatefulSet) error {
 			}
 		}
 	}
-	if !headless {
+	if !headless && len(ports) > 0 {
 		fail("%s must be a headless service with publishNotReadyAddresses", set.ServiceName)
 	}
 	var volumes []string

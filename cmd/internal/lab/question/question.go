@@ -3,6 +3,7 @@
 package question
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -36,10 +37,19 @@ const anonymous = "api/anonymous/"
 // RequestID returns the request id in the log for a write sent with a key to an API without tokens.
 func RequestID(key string) string { return anonymous + key }
 
+// Admin is the name of a token of the configuration, for clusters that need one. AdminToken is that token.
+const Admin, AdminToken = "lab", "orrery_only-for-simulated-clusters"
+
+// admin is like anonymous, for clients that present AdminToken.
+const admin = "api/" + Admin + "/"
+
+// AdminRequestID is [RequestID] for a request that is to be sent with AdminToken.
+func AdminRequestID(key string) string { return admin + key }
+
 // newest is how many executions are searched for open ones. By default, a job keeps 20 that have ended.
 const newest = 1000
 
-// Of returns the API request for r. The request id of a write must come from [RequestID] or be empty. job is needed
+// Of returns the API request for r. The request id of a write must come from [RequestID] or [AdminRequestID], or be empty. job is needed
 // only for a cancel, whose request does not name the job of the execution or backfill.
 //
 // The error has code Invalid if the API has no equivalent of r.
@@ -55,10 +65,15 @@ func Of(r *orrerypb.Request, job string) (Question, error) {
 	if q.Body != nil {
 		q.Header.Set("Content-Type", "application/json")
 	}
+	prefix := anonymous
+	if strings.HasPrefix(r.GetRequestId(), admin) {
+		prefix = admin
+		q.Header.Set("Authorization", "Bearer "+AdminToken)
+	}
 	if q.Method == http.MethodGet {
 		return q, nil
 	}
-	key, ok := strings.CutPrefix(r.GetRequestId(), anonymous)
+	key, ok := strings.CutPrefix(r.GetRequestId(), prefix)
 	switch {
 	case ok:
 		key, _, _ = strings.Cut(key, "/") // the API appends the rest itself
@@ -99,6 +114,15 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 		return post(fmt.Sprintf("/v1/executions/%d/release", b.Release.GetExecution()), nil)
 	case *orrerypb.Request_WriteNamed:
 		return writeNamed(b.WriteNamed)
+	case *orrerypb.Request_WriteToken:
+		if t := b.WriteToken.GetCreate(); t.GetWorker() { // it gets the default expiry
+			body, err := encodeJSON(api.TokenRequest{Name: t.Name, Role: api.RoleWorker, Scope: t.Scope, Tags: t.Tags, Hash: hex.EncodeToString(t.Hash)})
+			return Question{Method: "POST", Path: "/v1/tokens", Body: body, read: parseReadBack}, err
+		}
+	case *orrerypb.Request_WriteWorker:
+		if name := b.WriteWorker.GetRemove(); name != "" {
+			return Question{Method: "DELETE", Path: "/v1/members/" + url.PathEscape(name), read: parseReadBack}, nil
+		}
 	case *orrerypb.Request_StartBackfill:
 		return startBackfill(b.StartBackfill)
 	case *orrerypb.Request_ListBackfills:

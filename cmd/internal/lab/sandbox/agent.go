@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/kernel"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/outside"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
@@ -26,6 +28,7 @@ type machine struct {
 	at      *sim.Place
 	disk    *files.Disk
 	sockets *socket.Stack
+	nat     nat        // in front of a remote worker
 	chance  *rand.Rand // random numbers of the operating system
 	on      bool       // it is connected to the network
 	agent   *agent     // the last one; nil before the first
@@ -59,7 +62,7 @@ func (m *machine) Begin(p *sim.Process, release uint32) sim.Agent {
 
 // Receive implements [sim.Machine]. The operating system handles frames, whatever the agent is doing.
 func (m *machine) Receive(from string, tag byte, body []byte) {
-	if tag == frameSegment && m.on {
+	if tag == frameSegment && m.on && m.nat.passesIn(from, body) {
 		m.sockets.Receive(from, body)
 	}
 }
@@ -210,7 +213,9 @@ func (a *agent) Sockets() *socket.Stack { return a.machine.sockets }
 
 // Resolve implements [kernel.Host].
 func (a *agent) Resolve(name string) (ip string, ok bool) {
-	if name == "localhost" {
+	if name == "localhost" && a.machine.at.Remote() {
+		name = a.machine.balance()
+	} else if name == "localhost" {
 		name = a.machine.at.Name()
 	}
 	return a.machine.cluster.resolve(name)
@@ -299,26 +304,38 @@ const manySlots = 10_000
 
 // args returns the command line of the agent.
 func (a *agent) args() []string {
+	m := a.machine.at
+	args := []string{"orrery", "agent", "--node-name", m.Identity(), "--data-dir", "/data", "--slots", fmt.Sprint(cmp.Or(m.Slots(), manySlots))}
+	for _, name := range slices.Sorted(maps.Keys(m.Resources())) {
+		args = append(args, "--resources", fmt.Sprintf("%s=%d", name, m.Resources()[name]))
+	}
+	for _, key := range slices.Sorted(maps.Keys(m.Tags())) {
+		args = append(args, "--tag", key+"="+m.Tags()[key])
+	}
+	if m.Remote() {
+		return append(args, a.connectArgs()...)
+	}
+	return append(args, a.gossipArgs()...)
+}
+
+// gossipArgs returns the flags of a member that is no remote worker.
+func (a *agent) gossipArgs() []string {
 	m, s := a.machine.at, a.machine.cluster.site.Scenario()
 	ip, _ := a.machine.cluster.resolve(m.Name())
 	args := []string{
-		"orrery", "agent", "--node-name", m.Identity(), "--data-dir", "/data",
 		"--bind-addr", fmt.Sprintf("%s:%d", ip, gossipPort), "--rpc-port", fmt.Sprint(rpcPort), "--http-addr", fmt.Sprintf("%s:%d", ip, apiPort),
-		"--slots", fmt.Sprint(cmp.Or(m.Slots(), manySlots)), "--timezone", s.Zone, "--retry-interval", (3 * time.Second).String(),
+		"--timezone", s.Zone, "--retry-interval", (3 * time.Second).String(),
 		"--pre-webhook-endpoint", "http://" + receiverName + outside.MembersBefore, "--webhook-endpoint", "http://" + receiverName + outside.MembersAfter,
-	}
-	for _, name := range slices.Sorted(maps.Keys(m.Resources())) {
-		args = append(args, "--resources", fmt.Sprintf("%s=%d", name, m.Resources()[name]))
 	}
 	if secret := a.machine.cluster.secret(m.Secret()); secret != "" {
 		args = append(args, "--encrypt", secret, "--allow-anonymous")
 	} else {
 		args = append(args, "--insecure")
 	}
-	for _, key := range slices.Sorted(maps.Keys(m.Tags())) {
-		args = append(args, "--tag", key+"="+m.Tags()[key])
+	if a.machine.cluster.needsToken() {
+		args = append(args, "--api-token", auth.TokenLine(question.Admin, "admin", question.AdminToken))
 	}
-	for _, other := range s.Members.Names() {
+	for _, other := range s.Gossiping() {
 		if other != m.Name() {
 			ip, _ := a.machine.cluster.resolve(other)
 			args = append(args, "--retry-join", fmt.Sprintf("%s:%d", ip, gossipPort))

@@ -124,6 +124,9 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 		}
 	}
 	for _, f := range s.Faults {
+		if f.Verb == scenario.Lie {
+			errs = append(errs, fmt.Errorf("%s:%d: the sandbox cannot %s: it runs the agents of production; only the model can", s.Name, f.Line, f.Verb))
+		}
 		if f.Verb == scenario.DiskRot { // a disk-rot that a swarm draws has no effect here
 			errs = append(errs, fmt.Errorf("%s:%d: the sandbox cannot %s: its files keep what was written", s.Name, f.Line, f.Verb))
 		}
@@ -170,15 +173,15 @@ func (e *Engine) Open(site *sim.Site) (sim.Cluster, error) {
 	for i, name := range site.Scenario().Members.Names() {
 		c.join(name, fmt.Sprintf("10.0.0.%d", i+1))
 	}
-	c.secrets = []string{firstSecret(site.Stream("secret"))}
+	c.secrets = []string{firstSecret(site.Stream("secret"), c.needsToken())}
 	c.openReceiver()
 	site.OverAPI()
 	return c, nil
 }
 
-// firstSecret returns a secret for one seed in four, and "" otherwise, because encryption halves the speed here.
-func firstSecret(chance *rand.Rand) string {
-	if chance.Uint32()%4 > 0 {
+// firstSecret returns a secret if one is needed and for one seed in four, and "" otherwise, because encryption halves the speed here.
+func firstSecret(chance *rand.Rand, needed bool) string {
+	if chance.Uint32()%4 > 0 && !needed {
 		return ""
 	}
 	return drawSecret(chance)
@@ -241,6 +244,9 @@ func (w wire) Now() time.Duration { return w.site.Now() }
 func (w wire) After(d time.Duration, f func()) (stop func()) { return w.site.After(d, f) }
 
 func (w wire) Send(to string, segment []byte) {
+	if m := w.machines[w.name]; m != nil && !m.nat.passesOut(to, segment) {
+		return
+	}
 	w.site.Send(w.name, to, frameSegment, w.label(w.name, to, segment), segment, netsim.Frame{Packet: true})
 }
 
@@ -292,6 +298,12 @@ func (c *cluster) Machine(at *sim.Place) (sim.Machine, error) {
 		c.join(at.Name(), fmt.Sprintf("10.0.3.%d", len(c.hosts)))
 	}
 	m := newMachine(c, at)
+	if former := c.machines[at.Name()]; former != nil { // it replaces one that has lost its power, and must draw other keys and ports
+		m.on, m.outages, m.chance, m.sockets = false, former.outages, former.chance, former.sockets
+	}
+	if at.Remote() {
+		m.nat = nat{}
+	}
 	c.machines[at.Name()] = m
 	return m, nil
 }
@@ -327,7 +339,12 @@ func (c *cluster) Client(name string) {
 }
 
 // RequestID implements [sim.Cluster].
-func (*cluster) RequestID(key string) string { return question.RequestID(key) }
+func (c *cluster) RequestID(key string) string {
+	if c.needsToken() {
+		return question.AdminRequestID(key)
+	}
+	return question.RequestID(key)
+}
 
 // Ask implements [sim.Cluster].
 func (c *cluster) Ask(name, member string, id uint64, r *orrerypb.Request) (giveUp func()) {

@@ -148,6 +148,7 @@ func TestCheck(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"a small cluster":           {small, ""},
 		"as many as there may be":   {"members 3 servers, 29 agents\nlasts 1m\n", ""},
+		"a liar":                    {small + "remote m4 tags a=b\nat 5s lie m4\n", "test.scenario:4: the sandbox cannot lie"},
 		"too many":                  {"members 3 servers, 30 agents\nlasts 1m\n", "test.scenario: the sandbox cannot have 33 members: at most 32"},
 		"a knob of the actors":      {small + "knob ignore-lease\nmust-break no-overlap\n", ""},
 		"a knob of the state":       {small + "knob fence-reuse\nmust-break no-overlap\n", ""},

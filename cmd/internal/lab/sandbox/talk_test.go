@@ -12,7 +12,7 @@ import (
 func TestEncryptedSegmentsAreNamed_long(t *testing.T) {
 	for _, ciphered := range []bool{false, true} {
 		seed := uint64(1)
-		for (firstSecret(netsim.Stream(seed, "secret")) != "") != ciphered {
+		for (firstSecret(netsim.Stream(seed, "secret"), false) != "") != ciphered {
 			seed++
 		}
 		r := run(t, engine(t), "members 2 servers\nlasts 5s\njob beat every 1s", seed, sim.Options{Keep: true})

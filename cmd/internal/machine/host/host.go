@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"runtime"
 	"runtime/debug"
 	"sync"
 	"time"
@@ -129,7 +130,7 @@ func (h *Host) Post(to string, msg any) {
 }
 
 // Ask sends a client's request to this member's Gateway and returns the answer. An error is
-// ctx's: the request may still take effect. The request must not be modified afterwards.
+// ctx's: a read ends, and a write may still take effect. The request must not be modified afterwards.
 func (h *Host) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	return h.AskInTurn(ctx, r, func() {})
 }
@@ -145,6 +146,7 @@ func (h *Host) AskInTurn(ctx context.Context, r *orrerypb.Request, sent func()) 
 	case response := <-answer:
 		return response, nil
 	case <-ctx.Done():
+		h.Post(actors.GatewayName, actors.Withdraw{ReplyTo: replyAddress, Ref: ref})
 		return nil, ctx.Err()
 	}
 }
@@ -231,7 +233,12 @@ func (e *env) Send(to actors.Address, msg any) {
 }
 
 func (e *env) After(d time.Duration, msg any) (stop func()) {
-	t := time.AfterFunc(max(d, 0), func() { e.host.Post(e.actor, msg) })
+	t := time.AfterFunc(max(d, 0), func() {
+		if e.actor == actors.StoreName {
+			runtime.Gosched() // the steps of a read wake one another, and Go would let them pass all others for 10 ms
+		}
+		e.host.Post(e.actor, msg)
+	})
 	if e.actor == actors.SchedulerName && e.host.cfg.Alarm != nil {
 		e.host.cfg.Alarm(d)
 	}

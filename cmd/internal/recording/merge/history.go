@@ -241,10 +241,15 @@ type assigned struct {
 	result   *orrerypb.Result
 }
 
+// reportedBy reports whether a result is from the attempt's member. Earlier releases did not name the sender.
+func (a *assigned) reportedBy(item *orrerypb.FinishItem) bool {
+	return item.GetMember() == "" || item.GetMember() == a.event.GetMember() && item.GetAdmission() == a.event.GetAdmission()
+}
+
 // allProcesses returns the processes of the executions that started in the known part of the log. Processes that ran
 // while their member was not recorded are taken from the log.
 func (r *Run) allProcesses(h *promise.History) (all []promise.Process) {
-	log := readAttempts(h)
+	log, removed := readAttempts(h), h.Removals()
 	newest := orrery.Fence(h.Opening.Meta.GetLastFence())
 	for fence := range log {
 		newest = max(newest, fence)
@@ -262,6 +267,9 @@ func (r *Run) allProcesses(h *promise.History) (all []promise.Process) {
 		}
 		if p.Ended < 0 && r.unwatched(p) {
 			p.Ended, p.PowerLost = max(p.Started, p.life.to), true // the real end is unknown
+		}
+		if a != nil && a.to < 0 {
+			p.Abandoned = removed[a.event.GetAdmission()] // its result is no longer accepted
 		}
 		all = append(all, p.Process)
 	}
@@ -307,7 +315,7 @@ func readAttempts(h *promise.History) map[orrery.Fence]*assigned {
 		}
 		for _, command := range c.Entry.GetCommands() {
 			for _, item := range command.GetFinish().GetItems() {
-				if a := log[orrery.Fence(item.GetAttempt().GetFence())]; a != nil && a.to < 0 {
+				if a := log[orrery.Fence(item.GetAttempt().GetFence())]; a != nil && a.to < 0 && a.reportedBy(item) {
 					a.to, a.result = c.At, item.GetResult()
 				}
 			}
@@ -385,6 +393,7 @@ var uncheckable = map[string]string{
 	"acked-is-durable":  "responses to clients are not recorded",
 	"jobs-linearizable": "responses to clients are not recorded",
 	"nothing-forged":    "frames are not recorded",
+	"contained":         "what a link refuses is not recorded",
 	"clocks-do-no-harm": "clock errors are not recorded",
 	"timely":            "machine and network slowdowns are not recorded",
 	"calm":              "the end of the last fault is not recorded",

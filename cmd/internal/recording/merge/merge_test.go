@@ -95,6 +95,37 @@ func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
 	}
 }
 
+func TestLiesAndRemovalsDoNotMakeARecordingLookBroken(t *testing.T) {
+	parts, run := record(t, load(t, "remote-workers"))
+	ofServers := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool { return !p.Header.Server })
+	for _, parts := range [][]*recording.Part{parts, ofServers} {
+		judged := read(t, parts).Judge()
+		for _, v := range judged.Verdicts {
+			if !v.Kept() {
+				t.Errorf("%s: %v", v.Promise, v.Evidence)
+			}
+		}
+		if len(run.History.Lies) == 0 || verdict(judged, "result-kept").Judged == 0 {
+			t.Error("nobody lied, or no result was judged")
+		}
+	}
+}
+
+func TestScenarioHasRemoteWorkers(t *testing.T) {
+	s, err := scenario.Parse("remote", []byte("members 1 server, 1 agent\nlasts 30s\nremote m2 tags site=berlin\njob a every 5s on site=berlin\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	parts, _ := record(t, s)
+	like, err := scenario.Parse("like", scenario.Print(read(t, parts).Scenario()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if remote, _ := like.RemoteOf("m2"); !slices.Equal(remote.Tags, s.Remotes[0].Tags) {
+		t.Errorf("the scenario is:\n%s", scenario.Print(like))
+	}
+}
+
 // A clock that jumps during a recording does not make a correct run look broken.
 func TestRecordingsWithAJumpAreJudgedLikeTheRun(t *testing.T) {
 	for _, jump := range []string{"m2 ahead 1m", "m2 behind 1m", "m1 ahead 1m", "m1 behind 1m"} {

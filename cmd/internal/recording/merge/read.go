@@ -217,16 +217,29 @@ func (r *Run) member(name string) *member {
 
 func (r *Run) changed(update actors.Member) {
 	m := r.member(update.Name)
-	if update.Tags == nil {
+	if update.Tags == nil || m.awaitsLink(update) {
 		return
 	}
 	m.retagged = m.retagged || m.Tags != nil && !maps.Equal(m.Tags, update.Tags)
 	m.Tags, m.Server = update.Tags, update.Server
 }
 
+// awaitsLink notes what a remote worker was admitted for. It reports whether the Roster knows no more than that, and so
+// lacks the worker's own tags.
+func (m *member) awaitsLink(as actors.Member) bool {
+	if as.Remote.IsZero() {
+		return false
+	}
+	m.Remote = &promise.Remote{Scope: strings.TrimPrefix(as.Remote.Scope, orrery.AllScopes), Tags: as.Remote.Tags}
+	return as.Incarnation == 0
+}
+
 // addInitial records a member as it was when the history started. Later changes take precedence.
 func (r *Run) addInitial(known actors.Member) {
 	m := r.member(known.Name)
+	if m.awaitsLink(known) {
+		return
+	}
 	if m.Tags == nil {
 		m.Tags, m.Server = known.Tags, known.Server
 	}

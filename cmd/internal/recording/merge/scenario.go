@@ -112,6 +112,13 @@ func (w *writer) cluster() {
 		} else {
 			w.s.Members.Agents++
 		}
+		if m.Remote != nil {
+			remote := scenario.Remote{Member: name} // of any scope, as the scenario's jobs have none
+			for _, key := range slices.Sorted(maps.Keys(m.Remote.Tags)) {
+				remote.Tags = append(remote.Tags, scenario.Place{Key: key, Value: m.Remote.Tags[key]})
+			}
+			w.s.Remotes = append(w.s.Remotes, remote)
+		}
 		if m.Slots > 0 {
 			w.s.Slots = append(w.s.Slots, scenario.Slots{Member: name, N: m.Slots})
 		}
@@ -504,6 +511,9 @@ func (w *writer) applyAliases() {
 		if step.Job != "" {
 			step.Job = jobs.of(step.Job)
 		}
+	}
+	for _, remote := range w.s.Remotes {
+		tags(remote.Tags)
 	}
 	for i, t := range w.s.Tags {
 		w.s.Tags[i].Key, w.s.Tags[i].Value = keys.of(t.Key), values.of(normalize(t.Value))

@@ -32,6 +32,7 @@ func TestUpcomingMatchesNaiveCount(t *testing.T) {
 			for n := range rapid.IntRange(1, 4).Draw(t, "jobs") {
 				a.names = append(a.names, fmt.Sprint(text, i, n))
 			}
+			a.size = len(a.names)
 			all = append(all, a)
 		}
 		got, err := countDue(context.Background(), p, all)
@@ -97,20 +98,13 @@ func byHand(p period, all []jobGroup) api.Upcoming {
 	return u
 }
 
-// Deleted jobs are evicted once they are the majority of the cache.
-func TestAgendaEvictsDeletedJobs(t *testing.T) {
-	for deleted, left := range map[int]int{1000: 1001, 1001: 1} {
-		k := New()
-		for uid := range uint64(deleted + 1) {
-			k.cacheSchedule(&orrerypb.JobView{State: &orrerypb.JobState{Uid: uid, Version: 1}, Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Schedule: "@daily"}}})
-		}
-		if gone := k.groupJobs(time.Now(), []*orrerypb.JobState{{Uid: 5000}}, nil); gone != nil {
-			t.Errorf("a job that was deleted meanwhile is due: %v", gone)
-		}
-		k.prune([]*orrerypb.JobState{{Uid: 7}})
-		if len(k.jobs) != left || k.jobs[7].schedule == nil || k.schedules[k.jobs[7].spec] != k.jobs[7].schedule {
-			t.Errorf("%d jobs and %d schedules are known of %d, want %d", len(k.jobs), len(k.schedules), deleted+1, left)
-		}
+func TestCacheOfSchedulesIsBounded(t *testing.T) {
+	a := New()
+	for i := range maxCachedSchedules + 1 {
+		a.scheduleOf(orrery.Job{Schedule: "@every 1h"}, &orrerypb.JobRecord{CreatedNs: int64(i+1) * int64(time.Second)})
+	}
+	if len(a.schedules) != 1 {
+		t.Errorf("%d schedules are cached, want only the latest", len(a.schedules))
 	}
 }
 
@@ -118,14 +112,12 @@ func TestAgendaEvictsDeletedJobs(t *testing.T) {
 func TestEqualSchedulesAreCountedOnce(t *testing.T) {
 	at := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
 	for schedule, want := range map[string]int{"@every 10m": 2, "@every 10m; 3 5 * * *": 3, "3 5 * * *": 1, "@manually": 0} {
-		k := New()
-		var enabled []*orrerypb.JobState
-		for uid, age := range []time.Duration{time.Hour, 2 * time.Hour, 63 * time.Minute} {
-			state := &orrerypb.JobState{Uid: uint64(uid), Version: 1}
-			k.cacheSchedule(&orrerypb.JobView{State: state, Record: &orrerypb.JobRecord{CreatedNs: at.Add(-age).UnixNano(), Job: &orrerypb.Job{Name: fmt.Sprint(uid), Schedule: schedule}}})
-			enabled = append(enabled, state)
+		g := New().newGrouping(at, nil, 1)
+		for i, age := range []time.Duration{time.Hour, 2 * time.Hour, 63 * time.Minute} {
+			record := &orrerypb.JobRecord{CreatedNs: at.Add(-age).UnixNano(), Job: &orrerypb.Job{Schedule: schedule}}
+			g.add(&orrerypb.ScheduleGroup{Example: record, Jobs: 1, Names: []string{fmt.Sprint(i)}})
 		}
-		if all := k.groupJobs(at, enabled, nil); len(all) != want {
+		if all := g.groups; len(all) != want {
 			t.Errorf("%s: %d schedules, want %d", schedule, len(all), want)
 		}
 	}

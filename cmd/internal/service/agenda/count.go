@@ -69,7 +69,7 @@ func countDue(ctx context.Context, p period, all []jobGroup) (api.Upcoming, erro
 		}
 		due = group.minutes(due, p.from, p.to)
 		counted += len(due)
-		in, end, times, size := 0, 0, 0, len(group.names) // current bucket, its end, and due times in it
+		in, end, times, size := 0, 0, 0, group.size // current bucket, its end, and due times in it
 		for _, m := range due {
 			at, n := int(m.Minute-first), m.Times()
 			if at >= end {
@@ -119,7 +119,7 @@ func busiest(p period, minutes []int, total int, all []jobGroup) []api.Due {
 		from := p.from.Add(time.Duration(at) * time.Minute)
 		for jobs, group := range all {
 			if due = group.minutes(due, from, from.Add(time.Minute)); len(due) > 0 {
-				b.add(jobs, len(group.names), due[0].Times(), defaultBucketNames)
+				b.add(jobs, group.size, due[0].Times(), defaultBucketNames)
 			}
 		}
 		found[i] = b.due(from, all, defaultBucketNames)

@@ -2,13 +2,13 @@ package agenda
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // crowdRadius is both the maximum number of minutes by which a job may be moved, and the radius in minutes within which
@@ -21,31 +21,27 @@ func (a *Agenda) Crowd(c *gateway.Client, d Draft) (*api.Crowd, error) {
 	if due.IsZero() {
 		return &api.Crowd{}, nil
 	}
-	enabled, err := a.lockAndList(c, d.catalog, period{})
-	if err != nil {
+	if err := a.acquire(c, d.catalog); err != nil {
 		return nil, err
 	}
 	defer a.lock.Release(1)
-	if err := a.loadSchedules(c, enabled); err != nil {
+	from := due.UTC().Truncate(time.Minute).Add(-crowdRadius * time.Minute)
+	all, err := a.groupJobs(c, &orrerypb.SchedulesRequest{Except: d.job.Name}, from, d.catalog.Pauses)
+	if err != nil {
 		return nil, err
 	}
-	from := due.UTC().Truncate(time.Minute).Add(-crowdRadius * time.Minute)
-	hourly, others := splitFrequent(a.groupJobs(from, enabled, d.catalog.Pauses), from)
-	return crowdOf(d.job.Schedule, from, jobsByMinute(others, d.job.Name, from), jobsByMinute(hourly, d.job.Name, from)), nil
+	hourly, others := splitFrequent(all.groups, from)
+	return crowdOf(d.job.Schedule, from, jobsByMinute(others, from), jobsByMinute(hourly, from)), nil
 }
 
-// jobsByMinute counts the jobs other than name that are due in each of the 3*crowdRadius minutes after from.
-func jobsByMinute(all []jobGroup, name string, from time.Time) []int {
+// jobsByMinute counts the jobs that are due in each of the 3*crowdRadius minutes after from.
+func jobsByMinute(all []jobGroup, from time.Time) []int {
 	counts := make([]int, 3*crowdRadius)
 	var due []orrery.DueMinute
 	for _, group := range all {
-		jobs := len(group.names)
-		if slices.Contains(group.names, name) {
-			jobs--
-		}
 		due = group.minutes(due, from, from.Add(3*crowdRadius*time.Minute))
 		for _, m := range due {
-			counts[m.Minute-from.Unix()/60] += jobs
+			counts[m.Minute-from.Unix()/60] += group.size
 		}
 	}
 	return counts

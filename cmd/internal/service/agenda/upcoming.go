@@ -70,10 +70,10 @@ func periodOf(c *gateway.Client, q Query, now time.Time) (period, error) {
 	return p, nil
 }
 
-// cachedUpcoming is a cached answer, valid as long as the same versions of the same jobs are enabled.
+// cachedUpcoming is a cached answer, valid as long as the groups of jobs are the same.
 type cachedUpcoming struct {
 	period
-	jobs   uint64 // hash of the jobs' uids and versions, and the revision of the pauses
+	jobs   uint64 // hash of the groups, and of the revision of the pauses
 	answer api.Upcoming
 }
 
@@ -90,35 +90,31 @@ func (a *Agenda) Upcoming(c *gateway.Client, q Query) (answer api.Upcoming, err 
 	if err != nil {
 		return answer, err
 	}
-	enabled, err := a.lockAndList(c, k, p)
-	if err != nil {
+	if err := a.acquire(c, k); err != nil {
 		return answer, err
 	}
 	defer a.lock.Release(1)
-	answer, err = a.answer(c, p, enabled, k)
+	answer, err = a.answer(c, p, k)
 	answer.Paused, answer.Holidays, answer.Pauses = k.SchedulePaused, holidays(k.Config.Calendars, p.from, p.to), k.Windows(k.ShownPauses(), p.from, p.to, maxWindows)
 	return answer, err
 }
 
 // answer counts the due times, or returns the cached answer.
-func (a *Agenda) answer(c *gateway.Client, p period, enabled []*orrerypb.JobState, k gateway.Catalog) (api.Upcoming, error) {
-	var h maphash.Hash
-	h.SetSeed(a.seed)
-	maphash.WriteComparable(&h, k.Revision)
-	for _, s := range enabled {
-		maphash.WriteComparable(&h, [2]uint64{s.GetUid(), s.GetVersion()})
+func (a *Agenda) answer(c *gateway.Client, p period, k gateway.Catalog) (api.Upcoming, error) {
+	req := &orrerypb.SchedulesRequest{Job: p.job, Search: p.search, Masked: p.masked, Names: uint32(max(p.names, defaultBucketNames))}
+	grouped, err := a.groupJobs(c, req, p.from, k.Pauses)
+	if err != nil {
+		return api.Upcoming{}, err
 	}
-	jobs := h.Sum64()
+	maphash.WriteComparable(&grouped.hash, k.Revision)
+	jobs := grouped.hash.Sum64()
 	for _, known := range a.answers {
 		if known.period == p && known.jobs == jobs {
 			return known.answer, nil
 		}
 	}
-	if err := a.loadSchedules(c, enabled); err != nil {
-		return api.Upcoming{}, err
-	}
 	var folded []jobGroup
-	all := a.groupJobs(p.from, enabled, k.Pauses)
+	all := grouped.groups
 	if p.fold {
 		folded, all = splitFrequent(all, p.from)
 	}
@@ -127,7 +123,7 @@ func (a *Agenda) answer(c *gateway.Client, p period, enabled []*orrerypb.JobStat
 		return answer, err
 	}
 	for _, group := range folded {
-		answer.Folded += len(group.names)
+		answer.Folded += group.size
 	}
 	a.answers = append(a.answers, cachedUpcoming{p, jobs, answer})
 	a.answers = a.answers[max(0, len(a.answers)-maxCachedUpcoming):]

@@ -95,7 +95,8 @@ func (c *changes) event(e *orrerypb.Event) {
 		c.write(job)
 	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised,
 		store.EventSecretSet, store.EventSecretRemoved, store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted,
-		store.EventResourcePut, store.EventResourceDeleted, store.EventScopePut, store.EventScopeDeleted, store.EventTokensRevoked:
+		store.EventResourcePut, store.EventResourceDeleted, store.EventScopePut, store.EventScopeDeleted, store.EventTokensRevoked,
+		store.EventWorkerAdmitted, store.EventWorkerRemoved:
 		c.cluster = true
 	case store.EventExecutionCreated:
 		c.of(job).counts.Created++
@@ -109,6 +110,8 @@ func (c *changes) event(e *orrerypb.Event) {
 		if !e.GetLate() {
 			state = orrery.StateRunning.String()
 		}
+	case store.EventSlotsHeld, store.EventSlotsStopped:
+		state = orrery.StateRunning.String()
 	case store.EventBackoffSet:
 		state = orrery.StateBackoff.String()
 	case store.EventCancelling:

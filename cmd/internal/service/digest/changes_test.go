@@ -25,7 +25,7 @@ var eventsAndDigests = []struct {
 	{strings.Join([]string{store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised, store.EventSecretSet, store.EventSecretRemoved}, " "), 0, "cluster"},
 	{store.EventExecutionCreated, 0, "queued created"}, {store.EventExecutionReady, 0, "queued"},
 	{store.EventAttemptAssigned, 0, "running started"}, {store.EventAttemptEnded, 0, "running"}, {store.EventAttemptLost, 0, "running"},
-	{store.EventBackoffSet, 0, "backoff"}, {store.EventCancelling, 0, "cancelling"},
+	{store.EventBackoffSet, 0, "backoff"}, {store.EventSlotsHeld, 0, "running"}, {store.EventCancelling, 0, "cancelling"},
 	{store.EventExecutionClosed, orrery.OutcomeSucceeded, "succeeded succeeded"}, {store.EventExecutionClosed, orrery.OutcomeFailed, "failed failed"},
 	{store.EventExecutionClosed, orrery.OutcomeLost, "lost failed"}, {store.EventExecutionClosed, orrery.OutcomeCancelled, "cancelled"}, {store.EventSkipped, orrery.OutcomeSkipped, "skipped skipped"},
 }

@@ -77,6 +77,11 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	switch {
 	case r.GetMarked():
 		w.Text = "It was marked as done, and did not run."
+	case api.HasItems(r):
+		w.Text, decided = c.whyItems(r, job)
+		w.Wait = r.GetProgress().GetHeld()
+	case r.GetProblem() != "":
+		w.Text = "Nothing was started: " + r.GetProblem() + "."
 	case lacking != "":
 		w.Text = lacking
 	case orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSkipped:
@@ -115,7 +120,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	if late := c.whyLate(r, job); late != "" {
 		w.Text += " " + late
 	}
-	if short := where.Shortfall(c.Members); short != "" && len(c.Members) > 0 && endedUnplaced(r) {
+	if short := cmp.Or(c.lacksWorker(where), where.Shortfall(c.Members)); short != "" && len(c.Members) > 0 && endedUnplaced(r) {
 		w.Text += " Now " + short + "."
 	}
 	return w
@@ -125,6 +130,9 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 // count as draining.
 func (c Cluster) whyUnplaced(where orrery.Placement, paused map[string]string) (sentence string, members []api.MemberWhy) {
 	for _, m := range c.Members {
+		if !m.Remote.Takes(where) { // there may be hundreds, and the sentence names one that comes close
+			continue
+		}
 		o := placement.ObstacleOf(where, m)
 		if o.Kind == placement.Draining {
 			o.Phrase = cmp.Or(paused[m.Member], o.Phrase)
@@ -135,7 +143,7 @@ func (c Cluster) whyUnplaced(where orrery.Placement, paused map[string]string) (
 	if short.Kind == placement.Draining && len(paused) > 0 {
 		short.Summary = "every matching member is paused or draining: " + short.Members
 	}
-	return "It is waiting for a member: " + cmp.Or(short.Summary, "all matching members are full") + ".", members
+	return "It is waiting for a member: " + cmp.Or(c.lacksWorker(where), short.Summary, "all matching members are full") + ".", members
 }
 
 // JobThen returns the version of the job that an execution was created from, or the current one if that version
@@ -427,7 +435,7 @@ func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, jo
 			return fmt.Sprintf("It is being stopped on %s%s.", s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
 		}
 		if c.silent(s) {
-			sentence, decided = c.whySilent(s.GetMember(), job)
+			sentence, decided = c.whySilent(s, job)
 		}
 		return fmt.Sprintf("It is running on %s, %s, since %s%s.", s.GetMember(), attempt, formatNanos(last.GetAssignedNs()), sentence), decided
 	case orrery.StateBackoff:
@@ -480,13 +488,23 @@ func (c Cluster) silent(s *orrerypb.SlotRecord) bool {
 		!slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
 }
 
+// wasRemoved reports whether the silent member of a slot is a remote worker that is no longer listed.
+func (c Cluster) wasRemoved(s *orrerypb.SlotRecord) bool {
+	remote := slices.ContainsFunc(s.GetAttempts(), func(a *orrerypb.AttemptRecord) bool { return a.GetN() == s.GetN() && a.GetAdmission() != 0 })
+	return remote && !slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
+}
+
 // whySilent describes what will happen to an attempt on a member that is not alive.
-func (c Cluster) whySilent(member string, job orrery.Job) (sentence string, decided rule) {
-	sentence = fmt.Sprintf(", but %s does not respond", member)
+func (c Cluster) whySilent(s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
+	lostAfter := text.FormatDuration(c.Config.WithDefaults().LostAfter)
+	if c.wasRemoved(s) {
+		return fmt.Sprintf(", but %s was removed: the attempt will be declared lost within %s", s.GetMember(), lostAfter), rule{}
+	}
+	sentence = fmt.Sprintf(", but %s does not respond", s.GetMember())
 	if job.OnLost == orrery.OnLostWait {
 		return sentence + ", and the job waits for it to return", ruleOf("on_lost", job.OnLost, false)
 	}
-	return sentence + fmt.Sprintf(": the attempt will be declared lost after %s without contact", text.FormatDuration(c.Config.WithDefaults().LostAfter)), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+	return sentence + fmt.Sprintf(": the attempt will be declared lost after %s without contact", lostAfter), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
 }
 
 // EndOfOrphan says how an execution with an orphaned attempt ends. job is nil if it was deleted.

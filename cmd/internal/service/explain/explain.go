@@ -29,6 +29,9 @@ type State interface {
 	// Executions returns up to limit matching executions, newest first.
 	Executions(req *orrerypb.ListExecutionsRequest, limit int) ([]*orrerypb.ExecutionRecord, error)
 
+	// PeekExecution returns an execution with its items, which Executions omits.
+	PeekExecution(id uint64) (*orrerypb.ExecutionRecord, error)
+
 	// Audit returns rows of the audit log.
 	Audit(req *orrerypb.ListAuditRequest) ([]*orrerypb.AuditRecord, error)
 
@@ -41,12 +44,13 @@ type State interface {
 
 // Cluster is the current view of a cluster, from which explanations are derived.
 type Cluster struct {
-	State   State // nil: only the record is known
-	Now     time.Time
-	Config  orrery.ClusterConfig // with the calendars
-	Pauses  orrery.Pauses        // all, including those that have ended
-	Paused  bool                 // the schedule is paused
-	Members []orrery.Candidate   // alive members; none: unknown
+	State        State // nil: only the record is known
+	Now          time.Time
+	Config       orrery.ClusterConfig // with the calendars
+	Pauses       orrery.Pauses        // all, including those that have ended
+	Paused       bool                 // the schedule is paused
+	Members      []orrery.Candidate   // alive members; none: unknown
+	Disconnected []orrery.Candidate   // remote workers
 
 	Capacities map[string]int64 // of the cluster's resources
 
@@ -63,6 +67,11 @@ func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	deleted := orrery.CodeOf(err) == orrery.NotFound
 	if err != nil && !deleted {
 		return api.Why{}, err
+	}
+	if len(r.GetSlots()) < int(r.GetProgress().GetSlots()) {
+		if full, err := c.State.PeekExecution(r.GetId()); err == nil { // the explanation is correct without their names
+			r = full
+		}
 	}
 	job := JobThen(view, r)
 	why := c.describe(r, job)
@@ -202,21 +211,27 @@ const maxOutputLines = 5
 // kept in the state, which any caller with the role read may see.
 func LastLines(x *orrerypb.ExecutionRecord) string {
 	for _, part := range x.GetSlots() {
-		if len(part.GetAttempts()) == 0 {
-			continue // it never started
+		if text := lastLines(part); text != "" {
+			return text
 		}
-		last := part.GetAttempts()[len(part.GetAttempts())-1]
-		if !slices.Contains([]orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost}, orrery.Outcome(last.GetOutcome())) {
-			continue
-		}
-		text := strings.TrimSpace(strings.ToValidUTF8(string(spool.Written(last.GetResult().GetOutput())), "?"))
-		if text == "" || orrery.Reason(last.GetReason()) == orrery.ReasonExit && text == fmt.Sprintf("exit status %d", last.GetResult().GetExitCode()) {
-			continue // the explanation already has the exit code
-		}
-		lines := strings.Split(text, "\n")
-		return strings.Join(lines[max(0, len(lines)-maxOutputLines):], "\n")
 	}
 	return ""
+}
+
+func lastLines(part *orrerypb.SlotRecord) string {
+	if len(part.GetAttempts()) == 0 {
+		return "" // it never started
+	}
+	last := part.GetAttempts()[len(part.GetAttempts())-1]
+	if !slices.Contains([]orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost}, orrery.Outcome(last.GetOutcome())) {
+		return ""
+	}
+	text := strings.TrimSpace(strings.ToValidUTF8(string(spool.Written(last.GetResult().GetOutput())), "?"))
+	if orrery.Reason(last.GetReason()) == orrery.ReasonExit && text == fmt.Sprintf("exit status %d", last.GetResult().GetExitCode()) {
+		return "" // the explanation already has the exit code
+	}
+	lines := strings.Split(text, "\n")
+	return strings.Join(lines[max(0, len(lines)-maxOutputLines):], "\n")
 }
 
 // maxNamed is how many of a list a sentence names.

@@ -16,7 +16,10 @@ func Unworkable(c *gateway.Client, scope *orrery.Scope, members []orrery.Candida
 		return nil
 	}
 	job := orrery.Job{Executor: orrery.ExecutorShell}
-	members = slices.Clone(members)
+	members = slices.DeleteFunc(slices.Concat(members, c.Disconnected()), func(m orrery.Candidate) bool { // a lost connection needs another cure
+		return gateway.IsRemote(m) && m.Remote.Scope != scope.Name && m.Remote.Scope != orrery.AllScopes
+	})
+	members = gateway.AsOrdinary(members) // its jobs may name the remaining workers
 	for i := range members {
 		members[i].Drains = false // that passes
 	}

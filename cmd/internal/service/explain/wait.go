@@ -87,18 +87,16 @@ func (w Wait) Of(r *orrerypb.ExecutionRecord) Wait {
 // LastingShortfall returns why none of the members could run a job even after their pauses and drains. It returns "" if
 // one could, or none is known.
 func (c Cluster) LastingShortfall(job orrery.Job) string {
-	var members []orrery.Candidate
 	p := c.placement(job)
 	for _, m := range c.Members {
-		if m.Drains = false; p.Against(m) == "" {
+		if m.Drains = false; p.Suits(m) {
 			return ""
 		}
-		members = append(members, m)
 	}
-	if len(members) == 0 {
-		return ""
+	if why := NotConnected(p, c.Disconnected); why != "" || len(c.Members) == 0 {
+		return why
 	}
-	return p.Shortfall(members)
+	return p.Shortfall(c.Members)
 }
 
 func (c Cluster) shortfall(job orrery.Job) string {
@@ -113,7 +111,7 @@ func (c Cluster) shortfall(job orrery.Job) string {
 		}
 		pause = "every matching member is paused (" + w.Pause + ")"
 	}
-	return cmp.Or(pause, p.Shortfall(c.Members))
+	return cmp.Or(pause, c.lacksWorker(p), p.Shortfall(c.Members))
 }
 
 // placement returns what a job and its scope ask of a member. Only the leader knows what members have, so without its

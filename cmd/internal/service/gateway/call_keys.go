@@ -47,11 +47,9 @@ func (c *Client) checkKey(name, value string) (invalid error) {
 	if flaw == "" {
 		return nil
 	}
-	_, err := c.ScanJobs(func(page []*orrerypb.JobView) bool {
-		for _, v := range page {
-			if job := DefinitionOf(v); slices.Contains(job.CallSecrets(), name) {
-				invalid = flawedKey(name, job.Name, flaw)
-			}
+	err := c.EachJob(&orrerypb.ListJobsRequest{Disabled: OnlyEnabled}, func(v *orrerypb.JobView) bool {
+		if job := DefinitionOf(v); slices.Contains(job.CallSecrets(), name) {
+			invalid = flawedKey(name, job.Name, flaw)
 		}
 		return invalid == nil
 	})

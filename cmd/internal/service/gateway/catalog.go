@@ -197,11 +197,18 @@ func (k Catalog) Confine(job *orrery.Job) *orrery.Confinement {
 	return k.Scopes.Confine(job)
 }
 
+// Placement returns what a job and its scope ask of a member, apart from resources.
+func (k Catalog) Placement(job *orrery.Job) orrery.Placement {
+	p := job.Placement(k.Config)
+	p.Uses, p.Confinement = nil, k.Confine(job)
+	return p
+}
+
 // Intrusion returns a clause if a job outside the defined scopes would run as the user of one on some of the members, or
 // else "". That happens only in clusters that an earlier release created.
 func (k Catalog) Intrusion(job *orrery.Job, members []orrery.Candidate) string {
 	for _, m := range members {
-		if owner := k.Scopes.Intrusion(job, m); owner != nil && k.Scope(job.Scope()) == nil {
+		if owner := k.Scopes.Intrusion(job, m); owner != nil && k.Scope(job.Scope()) == nil && m.Remote.Takes(k.Placement(job)) {
 			return fmt.Sprintf("has no defined scope, so on %s it runs as %s, and shares its files and secrets with the jobs of scope %s: "+
 				"give it a scope, or a user that no scope has", m.Member, owner.User, owner.Scope)
 		}

@@ -64,13 +64,17 @@ func executionsRequest(r *orrerypb.ListExecutionsRequest) *orrerypb.Request {
 
 // Executions returns a range of a list of executions, and its length.
 func (c *Client) Executions(r *orrerypb.ListExecutionsRequest, p Range) ([]*orrerypb.ExecutionRecord, int, error) {
-	return collect(p, r.Sort == "" || r.Sort == "id", (*orrerypb.ExecutionRecord).GetId, func(start, limit uint64) ([]*orrerypb.ExecutionRecord, uint64, error) {
-		page := proto.CloneOf(r) // the Gateway actor retains requests
-		page.Start, page.Limit = start, limit
-		response, err := c.read(executionsRequest(page))
-		c.reflects(response.GetIndex())
-		return response.GetExecutions(), response.GetTotal(), err
-	})
+	return longList[*orrerypb.ExecutionRecord]{
+		client: c, ordered: r.Sort == "" || r.Sort == "id",
+		id: (*orrerypb.ExecutionRecord).GetId, records: (*orrerypb.Response).GetExecutions,
+		read: func(start, limit uint64, part *orrerypb.ListPart) (*orrerypb.Response, error) {
+			page := proto.CloneOf(r) // the Gateway actor retains requests
+			page.Start, page.Limit, page.Part = start, limit, part
+			response, err := c.read(executionsRequest(page))
+			c.reflects(response.GetIndex())
+			return response, err
+		},
+	}.all(p)
 }
 
 // FirstExecutions returns the start of a list, up to r.Limit executions, and its length.

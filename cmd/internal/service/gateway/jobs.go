@@ -77,74 +77,68 @@ const (
 	OnlyEnabled  = 2
 )
 
-// Jobs returns a range of a list of jobs, and its length. Unless read is nil, it gets each page before the next is
-// fetched; a page may repeat jobs of earlier ones.
-func (c *Client) Jobs(r *orrerypb.ListJobsRequest, p Range, read func([]*orrerypb.JobView)) ([]*orrerypb.JobView, int, error) {
-	return collectJobs(c, r, p, func(v *orrerypb.JobView) uint64 { return v.GetState().GetUid() }, func(page []*orrerypb.JobView) []*orrerypb.JobView {
-		if read != nil {
-			read(page)
-		}
-		return page
-	})
+// Jobs returns a range of a list of jobs, and its length.
+func (c *Client) Jobs(r *orrerypb.ListJobsRequest, p Range) ([]*orrerypb.JobView, int, error) {
+	return c.jobList(r).all(p)
 }
 
-// AllJobs returns all jobs, by name.
+// AllJobs returns all jobs, by name. A million take gigabytes: prefer [Client.JobPages].
 func (c *Client) AllJobs() ([]*orrerypb.JobView, error) {
-	all, _, err := c.Jobs(&orrerypb.ListJobsRequest{}, All, nil)
+	all, _, err := c.Jobs(&orrerypb.ListJobsRequest{}, All)
 	return all, err
 }
 
-// CompactJobs is [Client.AllJobs] for callers that keep less than the views: it converts each page as it is read.
-func CompactJobs[T any](c *Client, convert func(*orrerypb.JobView) T, uid func(T) uint64) ([]T, error) {
-	all, _, err := collectJobs(c, &orrerypb.ListJobsRequest{}, All, uid, func(page []*orrerypb.JobView) (compact []T) {
-		for _, v := range page {
-			compact = append(compact, convert(v))
-		}
-		return compact
+// JobPages gives a range of a list of jobs to read, page by page, until it returns false. Unless it fails there is at
+// least one page, and any may be empty. A job that is written meanwhile may be missed; none is given twice. total is the
+// length of the list at the beginning.
+func (c *Client) JobPages(r *orrerypb.ListJobsRequest, p Range, read func(page []*orrerypb.JobView, total int) (more bool)) error {
+	return c.jobList(r).pages(p, read)
+}
+
+// EachJob is [Client.JobPages] for a whole list, job by job.
+func (c *Client) EachJob(r *orrerypb.ListJobsRequest, read func(*orrerypb.JobView) (more bool)) error {
+	return c.JobPages(r, All, func(page []*orrerypb.JobView, _ int) bool {
+		return !slices.ContainsFunc(page, func(v *orrerypb.JobView) bool { return !read(v) })
 	})
-	return all, err
 }
 
-func collectJobs[T any](c *Client, r *orrerypb.ListJobsRequest, p Range, uid func(T) uint64, convert func([]*orrerypb.JobView) []T) ([]T, int, error) {
-	if r.Description != "" {
-		if err := c.checkSearches(); err != nil {
-			return nil, 0, err
-		}
+func (c *Client) jobList(r *orrerypb.ListJobsRequest) longList[*orrerypb.JobView] {
+	return longList[*orrerypb.JobView]{
+		client: c, ordered: r.Sort == "" || r.Sort == "name",
+		id: func(v *orrerypb.JobView) uint64 { return v.GetState().GetUid() }, records: (*orrerypb.Response).GetJobs,
+		read: func(start, limit uint64, part *orrerypb.ListPart) (*orrerypb.Response, error) {
+			if r.Description != "" {
+				if err := c.checkSearches(); err != nil {
+					return nil, err
+				}
+			}
+			response, err := c.readUpgraded(pageOfJobs(r, start, limit, part))
+			c.reflects(response.GetIndex())
+			return response, err
+		},
 	}
-	return collect(p, r.Sort == "" || r.Sort == "name", uid, func(start, limit uint64) ([]T, uint64, error) {
-		response, err := c.readUpgraded(pageOfJobs(r, start, limit))
-		c.reflects(response.GetIndex())
-		return convert(response.GetJobs()), response.GetTotal(), err
-	})
 }
 
 // pageOfJobs returns the request for a page. It copies r, since the Gateway actor retains requests. Filters that older
 // releases would ignore use a request type that those releases reject.
-func pageOfJobs(r *orrerypb.ListJobsRequest, start, limit uint64) *orrerypb.Request {
+func pageOfJobs(r *orrerypb.ListJobsRequest, start, limit uint64, part *orrerypb.ListPart) *orrerypb.Request {
 	page := proto.CloneOf(r)
-	page.Start, page.Limit = start, limit
+	page.Start, page.Limit, page.Part = start, limit, part
 	if r.Search != "" || r.Owner != "" || r.Executor != "" || r.Running {
 		return &orrerypb.Request{Body: &orrerypb.Request_FindJobs{FindJobs: page}}
 	}
 	return &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: page}}
 }
 
-// ScanJobs gives all enabled jobs to read, page by page, until it returns false. It keeps none of them, and may miss
-// jobs that are written meanwhile. total is the number of enabled jobs.
-func (c *Client) ScanJobs(read func([]*orrerypb.JobView) (more bool)) (total int, err error) {
-	for start, limit := uint64(0), uint64(PageSize); ; {
-		page, err := c.read(pageOfJobs(&orrerypb.ListJobsRequest{Disabled: OnlyEnabled}, start, limit))
-		if exceedsMessageSize(err) && limit > 1 {
-			limit /= 2
-			continue
-		} else if err != nil {
-			return total, err
-		}
-		jobs := page.GetJobs()
-		if total, start = int(page.GetTotal()), start+uint64(len(jobs)); !read(jobs) || start >= page.GetTotal() || len(jobs) == 0 {
-			return total, nil
-		}
+// Schedules returns the enabled jobs in groups with the same due times and pauses, by their first names. ok is false if
+// there are too many groups for one answer, or the server runs an older release.
+func (c *Client) Schedules(r *orrerypb.SchedulesRequest) (groups []*orrerypb.ScheduleGroup, ok bool, err error) {
+	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Schedules{Schedules: r}})
+	if isUnknownKind(err) || exceedsMessageSize(err) {
+		return nil, false, nil
 	}
+	c.reflects(response.GetIndex())
+	return response.GetSchedules(), err == nil && !response.GetCut(), err
 }
 
 // FirstJobs returns the start of a list, and its length. The request must be valid: if the server does not know its

@@ -104,28 +104,69 @@ type Undelivered struct {
 // it, so it must not change.
 const OutOfMajorityPhrase = "; it does not count for the majority"
 
-// Members returns all members, on the leader with their resources and users.
+// Members returns the members that the caller sees, on the leader with their resources and users. A remote worker
+// belongs to its scope: its name and tags may be those of a team's customer.
 func (c *Client) Members() []api.Member {
 	members, reports := slices.Clone(c.gateway.member.Members()), c.gateway.member.Standing().Reports
 	for i, m := range members {
 		r := reports[m.Name]
 		members[i].Resources, members[i].RunAs, members[i].Outdated = r.Resources, r.RunAs, r.NoParams
 	}
-	return members
+	return slices.DeleteFunc(members, func(m api.Member) bool { return !c.SeesMember(m) })
 }
 
-// Candidates returns all alive members, regardless of their load.
+// SeesMember reports whether a member is among [Client.Members].
+func (c *Client) SeesMember(m api.Member) bool {
+	return m.Remote == nil || m.Remote.Scope == orrery.AllScopes || c.Sees(m.Remote.Scope)
+}
+
+// Candidates returns the alive ones of [Client.Members], regardless of their load.
 func (c *Client) Candidates() []orrery.Candidate { return CandidatesOf(c.Members()) }
 
 // CandidatesOf returns the alive ones of some members.
-func CandidatesOf(members []api.Member) (all []orrery.Candidate) {
+func CandidatesOf(members []api.Member) []orrery.Candidate {
+	all := make([]orrery.Candidate, 0, len(members))
 	for _, m := range members {
 		if m.Status == api.MemberAlive {
-			all = append(all, orrery.Candidate{
-				Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: m.Resources,
-				NoParams: m.Outdated, RunAs: m.RunAs, UsersUnknown: m.Resources == nil && m.RunAs == "",
-			})
+			all = append(all, candidateOf(m))
 		}
 	}
 	return all
+}
+
+// Disconnected returns the remote workers among [Client.Members] that are not connected.
+func (c *Client) Disconnected() []orrery.Candidate { return DisconnectedOf(c.Members()) }
+
+// DisconnectedOf returns the remote workers among some members that are not connected.
+func DisconnectedOf(members []api.Member) (all []orrery.Candidate) {
+	for _, m := range members {
+		if m.Remote != nil && m.Status == api.MemberFailed {
+			all = append(all, candidateOf(m))
+		}
+	}
+	return all
+}
+
+func candidateOf(m api.Member) orrery.Candidate {
+	return orrery.Candidate{
+		Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: m.Resources, Remote: m.Remote.ToDomain(),
+		NoParams: m.Outdated, RunAs: m.RunAs, UsersUnknown: m.Resources == nil && m.RunAs == "",
+	}
+}
+
+// IsRemote reports whether a member is a remote worker.
+func IsRemote(m orrery.Candidate) bool { return !m.Remote.IsZero() }
+
+// WithoutRemote returns a copy of some members without the remote workers.
+func WithoutRemote(members []orrery.Candidate) []orrery.Candidate {
+	return slices.DeleteFunc(slices.Clone(members), IsRemote)
+}
+
+// AsOrdinary returns a copy of some members in which remote workers take any job, as the others do.
+func AsOrdinary(members []orrery.Candidate) []orrery.Candidate {
+	members = slices.Clone(members)
+	for i := range members {
+		members[i].Remote = orrery.Remote{}
+	}
+	return members
 }

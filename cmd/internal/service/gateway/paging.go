@@ -12,14 +12,13 @@ type Range struct{ Start, End int }
 // All is the range of a whole list.
 var All = Range{End: math.MaxInt}
 
-// PageSize is the number of records per request, small enough to let other work proceed between pages and
-// to fit in a message between members.
+// PageSize is the number of records per request, small enough to fit in a message between members.
 const PageSize = 1000
 
 // maxTries limits how often a list that changes during paging is read again.
 const maxTries = 5
 
-// collect reads a range of a list page by page. Records that stay in the list are returned exactly once, even if
+// collect reads a range of a list by offset, which costs the square of its length; see [longList]. Records that stay in the list are returned exactly once, even if
 // others are added or removed: each page repeats the last record of the previous one, and if they differ, the list
 // has changed and is read again. After maxTries the result is returned as it is. If ordered is false, each page costs
 // as much as the whole list, so the list is requested in one piece, unless that is too long for a message.

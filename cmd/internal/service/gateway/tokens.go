@@ -45,12 +45,30 @@ func (c *Client) Tokens() (all []api.Token, err error) {
 	}
 }
 
+// TokensWithWorkers is Tokens with the remote workers that each has admitted.
+func (c *Client) TokensWithWorkers() ([]api.Token, error) {
+	all, err := c.Tokens()
+	if err != nil {
+		return nil, err
+	}
+	admitted, err := c.workersByToken()
+	for i := range all {
+		all[i].Workers = admitted[all[i].ID]
+	}
+	return all, err
+}
+
 func tokenRequest(w *orrerypb.WriteToken) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_WriteToken{WriteToken: w}}
 }
 
 // CreateToken stores a token, and returns it as it is stored.
 func (c *Client) CreateToken(token *orrerypb.TokenRecord) (api.Token, error) {
+	if token.GetWorker() {
+		if err := c.checkWorkers(); err != nil {
+			return api.Token{}, err
+		}
+	}
 	w, err := c.write(change{
 		action: store.ActionCreateToken, target: api.TokenName(token),
 		body: tokenRequest(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}}),
@@ -112,11 +130,19 @@ func (c *Client) RevokeTokensBy(person string) (api.Revoked, error) {
 
 func (c *Client) revoke(target string, w *orrerypb.WriteToken) (api.Revoked, error) {
 	done, err := c.write(change{action: store.ActionRevokeToken, target: target, body: tokenRequest(w)})
+	if err != nil {
+		return api.Revoked{}, err
+	}
+	admitted, _ := c.workersByToken() // the tokens are revoked anyway
 	revoked := api.Revoked{IDs: []string{}, LoginsLeft: int(done.GetLoginsLeft())}
 	for _, id := range done.GetTokens() {
 		revoked.IDs = append(revoked.IDs, api.FormatID(id))
+		revoked.Workers = append(revoked.Workers, admitted[api.FormatID(id)]...)
 	}
-	return revoked, err
+	if len(revoked.Workers) > 0 {
+		c.Warn("", "remote workers that are already admitted stay, and keep getting jobs: "+api.ListNames(revoked.Workers)+"; to remove one, run orrery member delete NAME")
+	}
+	return revoked, nil
 }
 
 // NoteTokenUse records that a token was used today.

@@ -68,6 +68,16 @@ func (c *Client) checkSearches() error {
 	return err
 }
 
+// checkWorkers fails with Conflict while the leader may run a release that would ignore what makes a token a worker's.
+func (c *Client) checkWorkers() error {
+	knows := func(s Settings) bool { return store.KnowsWorkers(s.version) }
+	s, err := c.Settings()
+	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
+		return orrery.Errorf(orrery.Conflict, "role worker: remote workers need this release on all servers: upgrade them first; orrery member list shows their versions")
+	}
+	return err
+}
+
 // readIfKnown is read for a feature that older releases lack altogether. Their response is empty.
 func (c *Client) readIfKnown(body *orrerypb.Request) (*orrerypb.Response, error) {
 	response, err := c.read(body)
@@ -159,6 +169,14 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 	switch body := r.Body.(type) {
 	case *orrerypb.Request_PutJob:
 		command.Body = &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: body.PutJob.GetJob()}}
+	case *orrerypb.Request_WriteJobs:
+		list := &orrerypb.WriteJobs{}
+		for _, put := range body.WriteJobs.GetPuts() {
+			list.Puts = append(list.Puts, &orrerypb.PutJob{Job: put.GetJob()})
+		}
+		if write := (&orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}); store.KnowsFanOut(store.NeedsVersion(write)) {
+			command = write
+		}
 	case *orrerypb.Request_PutSecret:
 		command.Body = &orrerypb.Command_PutSecret{PutSecret: body.PutSecret}
 	case *orrerypb.Request_WriteNamed:

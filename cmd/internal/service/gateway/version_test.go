@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -48,4 +49,32 @@ func TestOnlyAnUnknownRequestMeansAnOlderRelease(t *testing.T) {
 			t.Errorf("refused with %q: %v, want the code %q", text, err, want)
 		}
 	}
+}
+
+// atVersion is a member whose state has a version.
+type atVersion struct {
+	offline
+	version uint32
+}
+
+func (v atVersion) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
+	return &orrerypb.Response{Version: v.version, Answer: &orrerypb.Answer{}}, nil
+}
+
+// An older leader would store the job, and run it once without its items, or without its arguments.
+func TestAListNeedsTheVersionOfItsJobs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, job := range []*orrerypb.Job{
+			{Each: &orrerypb.Each{Shards: 2}},
+			{Executor: orrery.ExecutorDocker, ExecutorConfig: map[string]string{"image": "busybox", "args": `["true"]`}},
+		} {
+			puts := []*orrerypb.PutJobRequest{{Job: &orrerypb.Job{}}, {Job: job}}
+			list := &orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: &orrerypb.WriteJobsRequest{Puts: puts}}}
+			for version, want := range map[uint32]orrery.Code{6: orrery.Unavailable, 7: ""} {
+				if err := New(atVersion{version: version}, Options{}).AsMember(t.Context()).checkSupported(list); orrery.CodeOf(err) != want {
+					t.Errorf("%v at version %d: %v, want the code %q", job, version, err, want)
+				}
+			}
+		}
+	})
 }

@@ -105,7 +105,8 @@ func matchFilter(c *gateway.Client, parse Filter, filter string, expected int) (
 	if err != nil {
 		return nil, err
 	}
-	views, total, err := c.Linearizable().Jobs(req, gateway.All, nil)
+	req.Brief = true
+	views, total, err := c.Linearizable().Jobs(req, gateway.Range{End: maxBulk})
 	switch {
 	case err != nil:
 		return nil, err

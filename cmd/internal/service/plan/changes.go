@@ -75,7 +75,8 @@ func (l *List) describe(j *listedJob) api.Change {
 		}
 	}
 	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(job.Name), textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
-		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job), l.withheld.Warnings(l.client, ch.job), scopeWarnings(l.client, l.catalog, ch.job))
+		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job), l.withheld.Warnings(l.client, ch.job),
+		scopeWarnings(l.members, l.catalog, ch.job), workerWarnings(l.members, l.catalog, ch.job))
 	l.existing[job.Name].addWaiting(&shown, job)
 	shown.ScheduleText, shown.Next = l.schedule(ch.job)
 	return shown

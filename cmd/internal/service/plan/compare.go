@@ -121,11 +121,12 @@ type existingJob struct {
 
 // existingJobs returns all jobs by name.
 func existingJobs(c *gateway.Client) (map[string]*existingJob, error) {
-	all, err := gateway.CompactJobs(c, newExistingJob, func(e *existingJob) uint64 { return e.uid })
-	current := make(map[string]*existingJob, len(all))
-	for _, e := range all {
+	current := map[string]*existingJob{}
+	err := c.EachJob(&orrerypb.ListJobsRequest{}, func(v *orrerypb.JobView) bool {
+		e := newExistingJob(v)
 		current[e.name] = e
-	}
+		return true
+	})
 	return current, err
 }
 

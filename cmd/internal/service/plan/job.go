@@ -33,7 +33,8 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	}
 	j.source, j.tally = read.Source, importedTally(&read.Job)
 	var warnings []string
-	if j.Job, warnings, err = validateJob(c, &read.Job, k.Config); err != nil {
+	members := rosterOf(c)
+	if j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config); err != nil {
 		current := c.Catalog
 		if k.Config.Calendars.Check(j.Days) != nil {
 			current = c.LatestCatalog // the calendar may just have been written through another member
@@ -41,10 +42,10 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		if k, err = current(); err != nil {
 			return j, err
 		}
-		j.Job, warnings, err = validateJob(c, &read.Job, k.Config)
+		j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
 	}
 	if err != nil {
-		return j, invalidJob(read.Job.Name, err, check.FieldOf(err), mistakesOf(read, problemsOf(c, &read.Job, k.Config, err)))
+		return j, invalidJob(read.Job.Name, err, check.FieldOf(err), mistakesOf(read, problemsOf(members, &read.Job, k.Config, err)))
 	}
 	c.Warn(j.Name, slices.Concat(warnings, useWarnings(k, j.Job), agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job))...)
 	if name != "" && name != j.Name {
@@ -55,8 +56,8 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		return j, err
 	}
 	c.Warn(j.Name, cautions(c, &read.Job, j.Job, k.Config)...)
-	c.Warn(j.Name, scopeWarnings(c, k, j.Job)...)
-	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, c.Candidates()).Warnings(c, j.Job)...)
+	c.Warn(j.Name, slices.Concat(scopeWarnings(members, k, j.Job), workerWarnings(members, k, j.Job))...)
+	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, members.alive).Warnings(c, j.Job)...)
 	return j, nil
 }
 

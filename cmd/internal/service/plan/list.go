@@ -36,6 +36,7 @@ type List struct {
 	catalog  gateway.Catalog // with the other definitions of the list, once it is read
 	existing map[string]*existingJob
 	now      time.Time
+	members  roster
 	withheld withheld.Check
 	next     int    // number of due times to return for each job
 	scope    string // of the list
@@ -70,7 +71,7 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 	if err != nil {
 		return nil, err
 	}
-	l := &List{client: c, catalog: k, now: time.Now(), next: o.Next, applies: o.applies}
+	l := &List{client: c, members: rosterOf(c), catalog: k, now: time.Now(), next: o.Next, applies: o.applies}
 	if l.existing, err = existingJobs(c); err != nil { // at least as new as the catalog
 		return nil, err
 	}
@@ -82,7 +83,7 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 		declared.Jobs = nil // other definitions alone must not prune all jobs
 	}
 	declared.Prune, declared.PruneScope, declared.Scope = declared.Prune || o.Prune, declared.PruneScope || o.PruneScope, cmp.Or(declared.Scope, o.Scope)
-	l.scope, l.withheld = declared.Scope, p.opts.Withheld.Check(c.Context(), l.catalog, c.Candidates())
+	l.scope, l.withheld = declared.Scope, p.opts.Withheld.Check(c.Context(), l.catalog, l.members.alive)
 	if err := cmp.Or(checkScope(declared), l.checkOwners()); err != nil {
 		return nil, err
 	}
@@ -172,7 +173,7 @@ func (l *List) addJob(read *definition.Definition, position int) error {
 	case err != nil && l.acceptsRedacted(&read.Job):
 		l.addErrors(read, err)
 	case err != nil:
-		l.addErrors(read, problemsOf(l.client, &read.Job, l.catalog.Config, err)...)
+		l.addErrors(read, problemsOf(l.members, &read.Job, l.catalog.Config, err)...)
 	case l.wanted.byName[job.Name] != nil:
 		l.addErrors(read, errListedTwice)
 	default:

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ func Move(c *gateway.Client, request api.Moving, dryRun bool) (json.RawMessage, 
 	if err != nil {
 		return nil, err
 	}
-	views, err := c.AllJobs() // at least as new as the catalog
+	views, err := existing(c, namesIn(request)) // at least as new as the catalog
 	if err != nil {
 		return nil, err
 	}
@@ -75,6 +76,29 @@ func writeMoves(c *gateway.Client, s gateway.Settings, changes []change, memo []
 	return err
 }
 
+func namesIn(request api.Moving) []string {
+	names := slices.Clone(request.Jobs)
+	for _, move := range request.Moves {
+		names = append(names, move.Job)
+	}
+	return names
+}
+
+// existing reads those of some jobs that exist. It reads none if there are too many to be moved.
+func existing(c *gateway.Client, names []string) ([]*orrerypb.JobView, error) {
+	if len(names) > maxBulk {
+		return nil, nil
+	}
+	views := make([]*orrerypb.JobView, len(names))
+	errs := gateway.InParallel(names, func(i int, name string) (err error) {
+		if views[i], err = c.PeekJob(name); orrery.CodeOf(err) == orrery.NotFound {
+			return nil
+		}
+		return err
+	})
+	return slices.DeleteFunc(views, func(v *orrerypb.JobView) bool { return v == nil }), cmp.Or(errs...)
+}
+
 // mover computes moves from the current jobs.
 type mover struct {
 	jobs map[string]*orrerypb.JobView
@@ -94,10 +118,7 @@ func (m mover) schedule(job string) string { return m.jobs[job].GetRecord().GetJ
 
 // plan validates a request and returns its answer and the jobs to write.
 func (m mover) plan(request api.Moving) (moved api.Moved, changes []change, err error) {
-	names := request.Jobs
-	for _, move := range request.Moves {
-		names = append(names, move.Job)
-	}
+	names := namesIn(request)
 	switch {
 	case len(names) == 0:
 		return moved, nil, orrery.Invalidf("moves: missing: expected moves, or jobs with by_minutes or spread_minutes")

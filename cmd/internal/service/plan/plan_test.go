@@ -56,7 +56,7 @@ func TestUnmatchedTags(t *testing.T) {
 		"no alive member has them":     {onRack("8"), "no member has rack=8; db1 has rack=07"},
 		"only the executor is missing": {orrery.Job{Name: "x", Executor: "kafka", Tags: map[string]string{"rack": "07"}}, ""}, // reported elsewhere
 	} {
-		if got := shortfall(clientOf(t.Context()), test.job, orrery.ClusterConfig{}); got != test.want {
+		if got := shortfall(rosterOf(clientOf(t.Context())), test.job, orrery.ClusterConfig{}); got != test.want {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
 	}

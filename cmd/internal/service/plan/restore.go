@@ -29,7 +29,7 @@ type Report interface {
 // if nothing changes. One job's failure does not affect the others. The error is that of the file, unless the request has
 // ended; then no job was written, although some may have been reported.
 func Restore(c *gateway.Client, k gateway.Catalog, file []byte, report Report) error {
-	r := restorer{client: c, catalog: k, report: report}
+	r := restorer{client: c, members: rosterOf(c), catalog: k, report: report}
 	if err := definition.EachElement(file, r.add); err != nil {
 		return err
 	}
@@ -41,6 +41,7 @@ func Restore(c *gateway.Client, k gateway.Catalog, file []byte, report Report) e
 type restorer struct {
 	client  *gateway.Client
 	catalog gateway.Catalog
+	members roster
 	report  Report
 
 	wanted  jobSet[json.RawMessage]
@@ -82,7 +83,7 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 		_ = json.Unmarshal(element, &named) // err describes the mistake
 		return change{name: named.Name}, err
 	}
-	job, notes, err := validateImported(r.client, &j, r.catalog.Config)
+	job, notes, err := validateImported(r.client, r.members, &j, r.catalog.Config)
 	if err != nil {
 		return change{name: j.Name}, err
 	}
@@ -92,8 +93,8 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 
 // validateImported is validateJob for a job from another scheduler. It also accepts unknown executors: the job waits for a
 // member that offers one.
-func validateImported(c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig) (orrery.Job, []string, error) {
-	job, notes, err := validateJob(c, j, cfg)
+func validateImported(c *gateway.Client, members roster, j *api.Job, cfg orrery.ClusterConfig) (orrery.Job, []string, error) {
+	job, notes, err := validateJob(c, members, j, cfg)
 	if _, ours := orrery.ExecutorOptions(j.Executor); err == nil || ours {
 		return job, notes, err
 	}

@@ -85,18 +85,18 @@ func definedScope(name string, k gateway.Catalog, all []*definition.Definition) 
 
 // scopeWarnings reports, for a job outside the defined scopes, a name that resembles one of theirs, and what their users
 // mean for it.
-func scopeWarnings(c *gateway.Client, k gateway.Catalog, job orrery.Job) (all []string) {
+func scopeWarnings(r roster, k gateway.Catalog, job orrery.Job) (all []string) {
 	if !k.Scoped || k.Scope(job.Scope()) != nil {
 		return nil
 	}
 	if near := orrery.Nearest(job.Scope(), k.ScopeNames()); near != "" && job.Scope() != "" {
 		all = append(all, fmt.Sprintf("scope %s is not defined, so it is only a label; did you mean %s?", job.Scope(), near))
 	}
-	members, p := c.Candidates(), orrery.Placement{Tags: job.Tags}
+	members, p := r.alive, orrery.Placement{Tags: job.Tags, Scope: job.Scope()}
 	if intrusion := k.Intrusion(&job, members); intrusion != "" {
 		return append(all, intrusion)
 	}
-	if job.Elsewhere() || p.Shortfall(members) != "" { // checkInCluster reports that
+	if job.Elsewhere() || p.Shortfall(members) != "" { // checkInCluster or workerWarnings reports that
 		return all
 	}
 	if p.Confinement = k.Confine(&job); p.Shortfall(members) != "" {

@@ -47,7 +47,7 @@ func (l *List) try() error {
 		l.client.Warn("", "too many calendars, pauses, resources and scopes change to check them in advance: one of the writes may be refused")
 		return nil
 	}
-	size, added := named, map[string]int64{}
+	size, added, created := named, map[string]int64{}, int64(0)
 	for _, j := range l.jobs {
 		if err := l.client.Err(); err != nil {
 			return err
@@ -55,6 +55,9 @@ func (l *List) try() error {
 		ch := l.decode(j)
 		if was := l.existing[j.name]; !j.deletes && (was == nil || was.scope != ch.job.Scope()) {
 			added[ch.job.Scope()]++ // deletions make no room: a list in parts has them last
+			if was == nil {
+				created++
+			}
 		}
 		one, err := asTried(ch)
 		if err != nil {
@@ -74,7 +77,7 @@ func (l *List) try() error {
 	}
 	if request.Partial {
 		maps.DeleteFunc(added, func(scope string, _ int64) bool { return l.catalog.Scope(scope) == nil })
-		request.JobsAdded = added
+		request.JobsAdded, request.JobsCreated = added, created
 	}
 	return l.ask(request)
 }

@@ -10,20 +10,34 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
+// roster is the members that the jobs of one request are checked against.
+type roster struct {
+	alive        []orrery.Candidate
+	asOrdinary   []orrery.Candidate // the same, as if remote workers took any job
+	disconnected []orrery.Candidate // remote workers
+}
+
+func rosterOf(c *gateway.Client) roster {
+	members := c.Members()
+	alive := gateway.CandidatesOf(members)
+	return roster{alive, gateway.AsOrdinary(alive), gateway.DisconnectedOf(members)}
+}
+
 // validateJob converts a job and checks it against the cluster. It returns warnings about valid but probably
 // unintended settings, and an error if the job can never work.
-func validateJob(c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job, warnings []string, err error) {
+func validateJob(c *gateway.Client, members roster, j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job, warnings []string, err error) {
 	if job, err = j.ToDomain(cfg); err != nil {
 		if job, warnings, err = validateAsEdit(c, j, job, cfg, err); err != nil {
 			return job, nil, err
 		}
 	}
-	return checkInCluster(c, j, job, cfg, warnings)
+	return checkInCluster(c, members, j, job, cfg, warnings)
 }
 
 // acceptsRedacted reports whether a job has redacted values, and may: the list is not applied, and the caller reads the
@@ -36,26 +50,26 @@ func (l *List) acceptsRedacted(j *api.Job) bool {
 // validate is validateJob for a job of the list.
 func (l *List) validate(j *api.Job) (orrery.Job, []string, error) {
 	cfg := l.catalog.Config
-	job, warnings, err := validateJob(l.client, j, cfg)
+	job, warnings, err := validateJob(l.client, l.members, j, cfg)
 	if err == nil || !l.acceptsRedacted(j) {
 		return job, warnings, err
 	}
 	if job, err = j.ToDomainAsShown(gateway.DefinitionOf(l.existing[j.Name].view()).ForReaders(), cfg); err != nil {
 		return job, nil, err
 	}
-	return checkInCluster(l.client, j, job, cfg, []string{"apply refuses " + orrery.Redacted + " in place of a secret: edit an export that was made with the role write"})
+	return checkInCluster(l.client, l.members, j, job, cfg, []string{"apply refuses " + orrery.Redacted + " in place of a secret: edit an export that was made with the role write"})
 }
 
 // checkInCluster is the part of validateJob that follows the conversion. It adds to warnings.
-func checkInCluster(c *gateway.Client, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig, warnings []string) (orrery.Job, []string, error) {
-	offered, err := checkExecutor(c, job.Executor)
+func checkInCluster(c *gateway.Client, members roster, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig, warnings []string) (orrery.Job, []string, error) {
+	offered, err := checkExecutor(members, job.Executor)
 	if err := cmp.Or(cfg.Calendars.Check(job.Days), err); err != nil {
 		return job, nil, err
 	}
 	if !offered && !job.Elsewhere() {
 		warnings = append(warnings, "no alive member offers executor "+job.Executor+": the job will wait for one")
 	}
-	if why := shortfall(c, job, cfg); why != "" {
+	if why := shortfall(members, job, cfg); why != "" {
 		warnings = append(warnings, "waits: "+why)
 	}
 	warnings = append(warnings, missingSecrets(c, job)...)
@@ -78,13 +92,13 @@ func validateAsEdit(c *gateway.Client, j *api.Job, rejected orrery.Job, cfg orre
 }
 
 // problemsOf returns all errors of a job that was rejected with err.
-func problemsOf(c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig, err error) []error {
+func problemsOf(members roster, j *api.Job, cfg orrery.ClusterConfig, err error) []error {
 	all := j.Problems(cfg)
 	if len(all) == 0 {
 		return []error{err} // only the cluster can detect it
 	}
 	if j.Executor != "" {
-		if _, err := checkExecutor(c, j.Executor); err != nil {
+		if _, err := checkExecutor(members, j.Executor); err != nil {
 			all = append(all, err)
 		}
 	}
@@ -92,30 +106,30 @@ func problemsOf(c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig, err err
 }
 
 // shortfall returns why no alive member matches the job's tags, or "" if one does. checkExecutor covers
-// missing executors.
-func shortfall(c *gateway.Client, job orrery.Job, cfg orrery.ClusterConfig) string {
+// missing executors, and workerWarnings what remote workers take.
+func shortfall(members roster, job orrery.Job, cfg orrery.ClusterConfig) string {
 	if len(job.Tags) == 0 {
 		return ""
 	}
-	p, members := job.Placement(cfg), c.Candidates()
+	p := job.Placement(cfg)
 	p.Uses = nil // see useWarnings
-	if !slices.ContainsFunc(members, func(m orrery.Candidate) bool { return slices.Contains(m.Executors, p.Executor) }) {
+	if !slices.ContainsFunc(members.alive, func(m orrery.Candidate) bool { return slices.Contains(m.Executors, p.Executor) }) {
 		p.Executor = ""
 	}
-	return p.Shortfall(members)
+	if slices.ContainsFunc(members.asOrdinary, p.Suits) {
+		return ""
+	}
+	return cmp.Or(explain.NotConnected(p, gateway.AsOrdinary(members.disconnected)), p.Shortfall(members.asOrdinary))
 }
 
 // checkExecutor reports whether an alive member offers an executor. An executor that no member offers is an
 // error, unless it is built in.
-func checkExecutor(c *gateway.Client, name string) (offered bool, err error) {
+func checkExecutor(members roster, name string) (offered bool, err error) {
 	var known []string
 	for _, set := range orrery.ExecutorSets() {
 		known = append(known, set.Name)
 	}
-	for _, m := range c.Members() {
-		if m.Status != api.MemberAlive {
-			continue
-		}
+	for _, m := range members.alive {
 		if slices.Contains(m.Executors, name) {
 			return true, nil
 		}

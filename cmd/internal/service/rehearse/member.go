@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -179,12 +181,25 @@ func (e *env) Send(to actors.Address, msg any) {
 		if m = w.byName[to.Member]; m.presence == partitioned || e.member.presence == partitioned {
 			return
 		}
+		msg = e.member.overLink(msg)
 	}
 	if to.Actor == actors.RosterName {
 		w.roster(m, msg)
 		return
 	}
 	w.post(m, to.Actor, msg)
+}
+
+// overLink returns a message of the member as it reaches a server: from a remote worker, stamped by the gate.
+func (m *member) overLink(msg any) any {
+	if m.Remote.IsZero() {
+		return msg
+	}
+	link := actors.Link{Worker: m.Name, Admission: m.Remote.Admission, Incarnation: m.incarnation}
+	if _, screened, err := link.Inbound(msg.(proto.Message), nil); err == nil {
+		return screened
+	}
+	return msg // the leader ignores it without the stamp
 }
 
 func (e *env) After(d time.Duration, msg any) (stop func()) {
@@ -227,7 +242,7 @@ func (m *member) info() actors.Member {
 	default:
 		status = actors.MemberFailed
 	}
-	return actors.Member{Name: m.Name, Incarnation: m.incarnation, Status: status, Server: m.Server, Tags: m.Tags}
+	return actors.Member{Name: m.Name, Incarnation: m.incarnation, Status: status, Server: m.Server, Tags: m.Tags, Remote: m.Remote}
 }
 
 // coarse is the duration from which processes end on a whole second. Durations are only known
@@ -249,10 +264,13 @@ func (w *world) draw(m *member, order actors.StartProcess) orrery.Result {
 	if j.known() {
 		succeeded, failed := store.Ran(&orrerypb.JobState{Succeeded: j.Succeeded, Failed: j.Failed})
 		spans := j.Succeeded
-		if int(chance>>32%uint64(succeeded+failed)) < failed {
+		ofItems := j.Items != nil && j.FansOut() // then one item fails as often as the runs did
+		if int(chance>>32%uint64(succeeded+failed)) < failed && (!ofItems || at.GetSlot() == 0) {
 			spans, result.Succeeded, result.Reason, result.ExitCode = j.Failed, false, orrery.ReasonExit, 1
 		}
-		took = store.Quantile(spans, int(chance%100)+1)
+		if took = store.Quantile(spans, int(chance%100)+1); ofItems {
+			took = time.Duration(j.Items.GetMeanNs())
+		}
 	}
 	if m.slowdown > 0 {
 		took *= time.Duration(m.slowdown)

@@ -63,6 +63,9 @@ type Member struct {
 
 	Resources map[string]int64 // besides slots; cpu and memory have no limit unless they are given
 	RunAs     string           // the users that it runs jobs as, comma-separated; with neither this nor Resources, those of all scopes
+
+	Remote orrery.Remote `json:",omitzero"`
+	Load   bool          `json:",omitempty"` // it runs only jobs that are Load, and no report names it
 }
 
 // Job is a definition, and how long its attempts take.
@@ -74,6 +77,9 @@ type Job struct {
 	// TakesMost, or just Takes.
 	Succeeded, Failed *orrerypb.Spans
 	Takes, TakesMost  time.Duration
+
+	// Items is set if those durations are of whole runs with items. Without it, a list that is not in the definition has one item.
+	Items *orrerypb.UsualItems
 
 	Booked []time.Time // the times of its bookings that wait
 
@@ -154,6 +160,9 @@ func (r *Rehearsal) check() error {
 			return orrery.Invalidf("members: %q: expected unique names other than leader", m.Name)
 		}
 		names[m.Name] = true
+		if !m.Remote.IsZero() && (m.Server || len(m.Remote.Tags) == 0) {
+			return orrery.Invalidf("members: %q: remote: expected the tags of its token, on a member that is no server", m.Name)
+		}
 		if m.Server {
 			servers++
 		}
@@ -182,6 +191,7 @@ func Thin(j orrery.Job) orrery.Job {
 	j.ExecutorConfig, j.Processors, j.Metadata, j.Labels = nil, nil, nil, nil
 	j.Notify, j.History = orrery.Notify{}, 1
 	j.Params, j.Triggers = nil, nil // values are taken to fit, and nothing arrives
+	j.Each = orrery.Each{Name: j.Each.Name, From: j.Each.From, Shards: j.Each.Shards + len(j.Each.List)}
 	if j.Schedule == "" && len(j.Needs) == 0 {
 		j.Schedule = "@manually"
 	}
@@ -270,6 +280,9 @@ func errBreaksLoad(j *Job) error {
 // put writes a job that is due after a time or, if it is paused then, since the pause began.
 func (w *world) put(j *Job, after time.Time) (*orrerypb.Answer, error) {
 	created, job := cmp.Or(j.Created, w.start), Thin(j.Job)
+	if job.Each.From != "" {
+		job.Each = orrery.Each{Shards: max(int(j.Items.GetCount()), 1)}
+	}
 	if pause, paused := w.pauseOf(&job, after); paused && !pause.From.IsZero() {
 		after = pause.From.Add(-1)
 	}
@@ -327,8 +340,14 @@ const DefaultDuration = time.Minute
 // MembersOf returns the members of a cluster that can run jobs, including failed ones.
 func MembersOf(all []api.Member) (members []Member) {
 	for _, m := range all {
+		if m.Remote != nil { // a file need not repeat the token's tags
+			m.Tags = m.Remote.ToDomain().WithTags(m.Tags)
+		}
 		if m.Status != api.MemberLeft && !m.Draining {
-			members = append(members, Member{Name: m.Name, Tags: m.Tags, Slots: m.Slots, Server: m.Server, Executors: m.Executors, Resources: m.Resources, RunAs: m.RunAs})
+			members = append(members, Member{
+				Name: m.Name, Tags: m.Tags, Slots: m.Slots, Server: m.Server, Executors: m.Executors, Resources: m.Resources, RunAs: m.RunAs,
+				Remote: m.Remote.ToDomain(),
+			})
 		}
 	}
 	return members
@@ -338,7 +357,7 @@ func MembersOf(all []api.Member) (members []Member) {
 func JobOf(v *orrerypb.JobView) Job {
 	j := Job{
 		Job: wire.ToJob(v.GetRecord().GetJob()), Created: wire.Time(v.GetRecord().GetCreatedNs()),
-		Succeeded: v.GetState().GetSucceeded(), Failed: v.GetState().GetFailed(),
+		Succeeded: v.GetState().GetSucceeded(), Failed: v.GetState().GetFailed(), Items: v.GetState().GetUsualItems(),
 	}
 	j.Disabled = v.GetState().GetDisabled()
 	return j

@@ -156,11 +156,17 @@ func (s *stats) report() *Report {
 		return cmp.Or(cmp.Compare(b.Trouble(), a.Trouble()), cmp.Compare(b.Delay, a.Delay), cmp.Compare(a.Name, b.Name))
 	})
 	for _, g := range s.groups {
+		if slices.ContainsFunc(g.members, func(m *member) bool { return m.Load }) {
+			continue
+		}
 		s.addFull(g)
 		r.Groups = append(r.Groups, g.report(w.day.From, max(s.sampled, 0)))
 	}
 	slices.SortStableFunc(r.Groups, func(a, b GroupReport) int { return cmp.Compare(full(b.Full), full(a.Full)) })
 	for _, m := range w.members {
+		if m.Load {
+			continue
+		}
 		s.integrate(m)
 		used := float64(m.used) / slotParts / float64(max(r.To.Sub(r.From), 1))
 		r.Members = append(r.Members, MemberReport{Name: m.Name, Slots: m.Slots, Runs: m.starts, Peak: (m.peak + slotParts - 1) / slotParts, Used: used})

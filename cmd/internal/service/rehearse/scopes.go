@@ -45,7 +45,7 @@ func (r *Rehearsal) runAs(m Member) string {
 }
 
 // whereRuns returns the test of whether a member could run a job if it were idle, and the same as tags, to name such
-// members by. The executor and the resources are among these only if they rule a member out.
+// members by. The executor, the resources and being remote are among these only if they rule a member out.
 func (r *Rehearsal) whereRuns(j *orrery.Job) (matches func(Member) bool, tags map[string]string) {
 	p := j.Placement(r.Config)
 	tags = map[string]string{}
@@ -68,11 +68,17 @@ func (r *Rehearsal) whereRuns(j *orrery.Job) (matches func(Member) bool, tags ma
 	p.Uses = maps.Clone(p.Uses)
 	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool { return r.hasResource(name) })
 	for _, m := range r.Members {
+		if !m.Remote.Takes(p) {
+			if !m.Load && len(p.Tags) > 0 && p.Matches(m.Tags) {
+				tags["remote"] = "false"
+			}
+			continue
+		}
 		if p.Executor != "" && m.Executors != nil && !slices.Contains(m.Executors, p.Executor) && p.Matches(m.Tags) {
 			tags["executor"] = p.Executor
 		}
 		for name, amount := range p.Uses {
-			if !(orrery.Placement{Uses: map[string]int64{name: amount}}).Suits(r.candidate(m)) && p.Matches(m.Tags) {
+			if !(orrery.Placement{Uses: map[string]int64{name: amount}}).Suits(orrery.Candidate{Slots: m.Slots, Has: m.resources()}) && p.Matches(m.Tags) {
 				tags[name] = orrery.FormatAmount(name, amount)
 			}
 		}
@@ -91,7 +97,7 @@ func (r *Rehearsal) confining() orrery.Scopes {
 
 // candidate returns a member as the leader sees it while it is idle.
 func (r *Rehearsal) candidate(m Member) orrery.Candidate {
-	return orrery.Candidate{Tags: m.Tags, Slots: m.Slots, Executors: m.Executors, Has: m.resources(), RunAs: r.runAs(m)}
+	return orrery.Candidate{Tags: m.Tags, Slots: m.Slots, Executors: m.Executors, Has: m.resources(), RunAs: r.runAs(m), Remote: m.Remote}
 }
 
 // hasResource reports whether a resource is one of the cluster, not of each member.

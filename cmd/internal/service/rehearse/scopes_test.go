@@ -1,6 +1,7 @@
 package rehearse
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -62,5 +63,31 @@ func TestWhatMembersLackIsNamed(t *testing.T) {
 		if got := report.Sentence(); !strings.Contains(got, want) || strings.Contains(got, "All members") {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestARemoteWorkerGetsOnlyTheJobsThatNameIt(t *testing.T) {
+	berlin := map[string]string{"site": "berlin"}
+	in := func(scope string, tags map[string]string) func(*orrery.Job) {
+		return func(j *orrery.Job) { j.Metadata, j.Tags = map[string]string{orrery.ScopeKey: scope}, tags }
+	}
+	r := hours(2, 2, 1,
+		job("named", "30 13 * * *", time.Second, in("shop", berlin)), job("foreign", "0 13 * * *", time.Second, in("lab", berlin)),
+		job("a", "0 13 * * *", time.Second, in("shop", nil)), job("b", "0 13 * * *", time.Second, in("shop", nil)))
+	r.Members[1] = Member{Name: "till", Slots: 9, Tags: berlin, Remote: orrery.Remote{Admission: 1, Scope: "shop", Tags: berlin}}
+	report, _ := rehearsed(t, r, 1)
+	for _, m := range report.Members {
+		if want := map[string]int{"m1": 2, "till": 1}[m.Name]; m.Runs != want {
+			t.Errorf("%s has %d runs, want %d", m.Name, m.Runs, want)
+		}
+	}
+	if got := report.Sentence(); !strings.Contains(got, "no member with remote=false, site=berlin") {
+		t.Error(got)
+	}
+
+	r.Jobs = slices.Delete(r.Jobs, 1, 2)
+	r.Jobs[0].Load, r.Members[1].Load = true, true
+	if report, _ = rehearsed(t, r, 1); len(report.Members) != 1 || len(report.Groups) != 1 {
+		t.Errorf("another team sees %+v in %d groups", report.Members, len(report.Groups))
 	}
 }

@@ -72,8 +72,8 @@ const sampleAt = 30 * time.Second
 func newStats(w *world) *stats {
 	s := &stats{world: w, jobs: make([]jobStats, len(w.day.Jobs)), open: map[uint64]*run{}, unplaced: map[uint64]bool{}, sampled: -1, backfilling: len(w.day.Backfills)}
 	groups, byTags := map[string]*groupStats{}, map[string]*groupStats{}
-	groupOf := func(matches func(Member) bool, tags map[string]string) *groupStats {
-		key := fmt.Sprint(tags) // in the order of their names
+	remote := slices.DeleteFunc(slices.Clone(w.day.Members), func(m Member) bool { return m.Remote.IsZero() })
+	groupOf := func(key string, matches func(Member) bool, tags map[string]string) *groupStats {
 		if g := byTags[key]; g != nil {
 			return g
 		}
@@ -107,10 +107,13 @@ func newStats(w *world) *stats {
 			key = (key ^ uint64(b)) * 1099511628211
 		}
 		matches, tags := w.day.whereRuns(&job.Job)
+		group := fmt.Sprint(tags) // in the order of their names
 		if job.Load && !slices.ContainsFunc(w.day.Members, matches) {
-			tags = map[string]string{"tags": "those of other scopes"} // the group is named after them
+			tags, group = map[string]string{"tags": "those of other scopes"}, "" // the group is named after them
+		} else if slices.ContainsFunc(remote, matches) { // jobs of another scope with these tags have other members
+			group += job.Scope()
 		}
-		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(matches, tags), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
+		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(group, matches, tags), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
 		for name := range job.Uses {
 			if w.day.hasResource(name) {
 				s.jobs[i].shared = append(s.jobs[i].shared, name)
@@ -169,7 +172,7 @@ func (s *stats) handle(event any) {
 		case store.EventExecutionReady:
 			s.unplaced[e.GetExecution()] = true
 			s.setWaiting(s.open[e.GetExecution()], true)
-		case store.EventBackoffSet, store.EventAttemptWithdrawn:
+		case store.EventBackoffSet, store.EventAttemptWithdrawn, store.EventSlotDue:
 			s.unplaced[e.GetExecution()] = true
 		case store.EventSkipped, store.EventExecutionClosed:
 			delete(s.unplaced, e.GetExecution())

@@ -52,9 +52,9 @@ func belongsTo(c *gateway.Client, record *orrerypb.ExecutionRecord, job string) 
 	return len(page.Rows) > 0 && page.Rows[0].GetExecution().GetJobName() == job
 }
 
-// Parts returns all parts of an execution with their details or, if id names a part, that one.
+// Parts returns the elements of an execution with its children and its values or, if id names a member or an item, that one.
 func Parts(c *gateway.Client, id string) ([]api.Execution, error) {
-	execution, part, err := api.ParseExecutionID(id)
+	execution, _, err := api.ParseExecutionID(id)
 	if err != nil {
 		return nil, err
 	}
@@ -62,21 +62,24 @@ func Parts(c *gateway.Client, id string) ([]api.Execution, error) {
 	if err != nil {
 		return nil, err
 	}
-	parts, err := Describe(c, record)
-	switch {
-	case err != nil || !namesPart(id):
-		return parts, err
-	case part >= len(parts):
-		return nil, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0", execution, part, len(parts))
-	}
-	return parts[part : part+1], nil
+	return Describe(c, record, id)
 }
 
-func namesPart(id string) bool { return strings.Contains(id, ".") }
+// NamesPart reports whether an id is that of one member or item, such as 17.1.
+func NamesPart(id string) bool { return strings.Contains(id, ".") }
 
-// Describe returns the parts of an execution with its children and its values.
-func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord) ([]api.Execution, error) {
+// Describe is [Parts] for a record that was read already.
+func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord, id string) ([]api.Execution, error) {
 	parts := api.FromExecution(record)
+	if _, part, _ := api.ParseExecutionID(id); NamesPart(id) {
+		if api.HasItems(record) {
+			parts = api.Slots(record)
+		}
+		if part >= len(parts) {
+			return nil, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0", record.GetId(), part, len(parts))
+		}
+		parts = parts[part : part+1]
+	}
 	explain.AddWaits(c, []*orrerypb.ExecutionRecord{record}, parts)
 	stored, err := c.Values(record.GetId())
 	if orrery.CodeOf(err) == orrery.NotFound { // the record is from the archive
@@ -124,6 +127,9 @@ func childrenOf(c *gateway.Client, x *orrerypb.ExecutionRecord) (children []api.
 // Cancel cancels an execution of a job on all its members, and returns the part that id names.
 func Cancel(c *gateway.Client, job, id string) (api.Execution, error) {
 	record, part, err := Find(c, job, id)
+	if err == nil && api.HasItems(record) && NamesPart(id) {
+		err = orrery.Invalidf("execution %q: an item cannot be cancelled alone: expected %d, which cancels all", id, record.GetId())
+	}
 	if c.MayBeRetry(err) {
 		record, err = cancelledEarlier(c, job, id, err)
 	}

@@ -28,7 +28,7 @@ func (f Filter) hides(x api.Execution) bool {
 	if x.State == "skipped" {
 		return !f.Skipped
 	}
-	return len(x.Attempts) == 0 && !f.Waiting
+	return !f.Waiting && !x.Started() && !(x.HasItems() && x.Success) // an empty list succeeds without starting
 }
 
 // executionStates maps the names of states to outcomes; open executions have none.
@@ -93,12 +93,16 @@ func CompleteSince(c *gateway.Client, p Page) (time.Time, error) {
 	return c.CompleteSince(req)
 }
 
-// Running returns the running executions, by start.
+// Running returns the running members and items of all executions, by start.
 func Running(c *gateway.Client) ([]api.Execution, error) {
 	records, _, err := c.Executions(&orrerypb.ListExecutionsRequest{Open: true}, gateway.All)
 	running := []api.Execution{}
 	for _, r := range records {
-		for _, x := range api.FromExecution(r) {
+		r, err := withSlots(c, r)
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range api.Slots(r) {
 			if !x.StartedAt.IsZero() && (x.State == "running" || x.State == "cancelling") {
 				running = append(running, x)
 			}

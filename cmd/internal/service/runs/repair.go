@@ -49,7 +49,7 @@ func RetryBooking(c *gateway.Client, job, key string, changed map[string]string)
 
 func parseRepaired(id string) (uint64, error) {
 	execution, _, err := api.ParseExecutionID(id)
-	if err == nil && namesPart(id) {
+	if err == nil && NamesPart(id) {
 		err = orrery.Invalidf("execution %q: a repair covers all parts that did not succeed: expected %d", id, execution)
 	}
 	return uint64(execution), err

@@ -16,6 +16,7 @@ import (
 
 const (
 	scanPerSearch = 1_000_000 // records for one search; the client continues from there
+	maxListed     = 10_000    // items after which a page ends
 	minSiftedPage = 500       // minimum number of executions to request if the store cannot apply all filters
 )
 
@@ -33,6 +34,9 @@ type Query struct {
 	States, Causes, Reasons []string
 
 	NoArchive bool // only what the state has
+
+	Items bool   // list the items of executions that have some, instead of the whole
+	Item  string // list only items of this name; "": all
 }
 
 // Search scans the history from the newest execution back and only as far as needed, so that a search for last night's
@@ -52,9 +56,10 @@ func Search(c *gateway.Client, q Query) (list api.ExecutionList, err error) {
 func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsRequest) (list api.ExecutionList, err error) {
 	var all []api.Execution
 	var records []*orrerypb.ExecutionRecord
-	for scanned := 0; len(records) < q.Limit; scanned += gateway.ScanPerRequest {
+	full := func() bool { return len(records) >= q.Limit || q.listsItems() && len(all) >= maxListed }
+	for scanned := 0; !full(); scanned += gateway.ScanPerRequest {
 		req.Limit = uint64(min(q.Limit-len(records), gateway.PageSize))
-		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) || q.Text != "" || len(q.Params) > 0 {
+		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) || q.Text != "" || len(q.Params) > 0 || q.Item != "" {
 			req.Limit = max(req.Limit, minSiftedPage)
 		}
 		found, next, err := c.SearchExecutions(req)
@@ -62,11 +67,16 @@ func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsReques
 			return list, err
 		}
 		for i, r := range found {
+			if q.listsItems() {
+				if r, err = withSlots(c, r); err != nil {
+					return list, err
+				}
+			}
 			parts := q.Select(r)
 			if len(parts) > 0 {
 				records, all = append(records, r), append(all, parts...)
 			}
-			if len(records) == q.Limit && i+1 < len(found) {
+			if full() && i+1 < len(found) {
 				next = r.GetId()
 				break
 			}
@@ -92,7 +102,10 @@ func (q Query) Select(r *orrerypb.ExecutionRecord) []api.Execution {
 		return nil
 	}
 	q.Reasons = nil // a part has the reason of its last attempt, which may differ
-	return q.SelectParts(api.FromExecution(r))
+	if !api.HasItems(r) && q.Item == "" {
+		return q.SelectParts(api.FromExecution(r))
+	}
+	return q.selectItems(r)
 }
 
 // SelectParts is like [Query.Select] for the parts of one execution. It modifies the slice.
@@ -127,6 +140,9 @@ func (q Query) request() (*orrerypb.ListExecutionsRequest, error) {
 		}
 		req.Open = req.Open && outcome == orrery.OutcomeNone
 		req.Outcomes = append(req.Outcomes, uint32(outcome))
+	}
+	if q.listsItems() && !req.Open { // an item may have another outcome than its execution
+		req.Outcomes = outcomesWithItems(req.Outcomes)
 	}
 	for _, cause := range q.Causes {
 		i := slices.Index(Causes, cause)

@@ -45,7 +45,11 @@ func (q Query) continueInArchive(c *gateway.Client, list api.ExecutionList, noJo
 	}
 	c.Warn("", page.Warnings()...)
 	spansRestore := store.ArchiveSpansRestore(state)
-	for _, row := range page.Rows {
+	for i, row := range page.Rows {
+		if i > 0 && q.listsItems() && len(list.Executions) >= 2*maxListed {
+			page.More = page.Rows[i-1].GetExecution().GetId()
+			break
+		}
 		if spansRestore { // the archive has the real end of what a restore has cancelled
 			list.Executions = slices.DeleteFunc(list.Executions, func(x api.Execution) bool { return uint64(x.Group) == row.GetExecution().GetId() })
 		}

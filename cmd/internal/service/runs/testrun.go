@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -34,11 +35,25 @@ func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[st
 	if err != nil {
 		return nil, err
 	}
+	item, err := takeItem(job.Each, values)
+	if err != nil {
+		return nil, err
+	}
+	if job.Each.From != "" { // no list is read
+		source, _, _ := strings.Cut(job.Each.From, ".")
+		if p, declared := job.Params[source]; declared && p.Default == nil {
+			p.Default, job.Params = new(""), maps.Clone(job.Params)
+			job.Params[source] = p
+		}
+	}
 	resolved, _ := job.Params.Resolve(orrery.Given{Values: values}, orrery.Given{}, nil) // Seal reports the errors
 	maps.Copy(values, resolved.Given().Values)
 	params, err := c.Seal(job.Params, values)
 	if err != nil {
 		return nil, err
+	}
+	if item != nil {
+		params = wire.FromGiven(wire.ToGiven(params).With(item.Given()))
 	}
 	for _, name := range slices.Sorted(maps.Keys(job.Uses)) {
 		if _, ofCluster := k.Capacities[name]; ofCluster {
@@ -55,13 +70,34 @@ func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[st
 	})}, nil
 }
 
+// takeItem returns the values of the one item that a test runs: that which it removes from values, or else the first of the list.
+func takeItem(each orrery.Each, values map[string]string) (orrery.Values, error) {
+	item, given := values[each.Name]
+	switch {
+	case each.Name == "":
+		return nil, nil
+	case given:
+		delete(values, each.Name)
+	case each.From != "" || each.Shards+len(each.List) == 0:
+		return nil, orrery.Invalidf("parameter %s: missing: a test runs one item of each, so give its value", each.Name)
+	default:
+		items, _ := each.Items(nil, nil) // the job is valid
+		item = items[0]
+	}
+	return each.Values(item)
+}
+
 // Place returns the wanted member if it can run the test or, if wanted is "", any of the members that can.
 func (t *Test) Place(c *gateway.Client, members []orrery.Candidate, wanted string) (string, error) {
 	if err := checkOverlap(c, t.job); err != nil {
 		return "", err
 	}
-	suited := slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool { return !t.placement.Suits(m) })
+	suited := slices.DeleteFunc(gateway.WithoutRemote(members), func(m orrery.Candidate) bool { return !t.placement.Suits(m) })
 	switch {
+	case slices.ContainsFunc(members, func(m orrery.Candidate) bool { return m.Member == wanted && gateway.IsRemote(m) }):
+		return "", orrery.Invalidf("member %q is a remote worker, which takes no test runs: save the job and run it", wanted)
+	case len(suited) == 0 && slices.ContainsFunc(members, t.placement.Suits):
+		return "", orrery.Errorf(orrery.Conflict, "job %q matches only remote workers, which take no test runs: save the job and run it", t.job.Name)
 	case len(suited) == 0:
 		return "", orrery.Errorf(orrery.Conflict, "job %q cannot run now: %s", t.job.Name, t.placement.Shortfall(members))
 	case wanted == "":

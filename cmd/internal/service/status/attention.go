@@ -211,7 +211,7 @@ func (s *survey) addTriggers(standing gateway.Standing, cluster explain.Cluster,
 			continue
 		}
 		if why == "" {
-			if why = cluster.WaitOf(gateway.DefinitionOf(view)).Shortfall; why == "" {
+			if why = cluster.Unwatched(gateway.DefinitionOf(view)); why == "" {
 				continue // a member is about to take them
 			}
 			why = "no member watches its triggers: " + why

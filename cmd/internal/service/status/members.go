@@ -16,8 +16,9 @@ import (
 // lagThreshold is the number of missing log entries from which a server is reported: a few seconds of a busy cluster.
 const lagThreshold = 5000
 
+// addMembers adds the members other than remote workers.
 func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string) {
-	members := slices.DeleteFunc(r.member.Members(), func(m api.Member) bool { return m.Status == api.MemberLeft })
+	members := slices.DeleteFunc(slices.Clone(r.member.Members()), func(m api.Member) bool { return m.Status == api.MemberLeft || m.Remote != nil })
 	silent, health := r.probeMembers(c, members)
 	servers := map[string]bool{} // whether each server responds
 	var full, out []string       // servers that cannot write to their disk, and those among them whose log is full too

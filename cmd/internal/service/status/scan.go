@@ -6,17 +6,21 @@ import (
 	"time"
 )
 
-// jobScan shares among requests for the status what was found by reading all jobs.
-type jobScan struct {
+// sharedScan shares among requests for the status what was found by reading all jobs, or by asking all remote workers.
+type sharedScan[T any] struct {
 	mu      sync.Mutex
-	found   []suspect
+	found   []T
 	until   time.Time     // of reusing found
 	running chan struct{} // closed at the end of the scan; nil: none runs
 }
 
 const (
-	// scanReuse is how long the result of scanning many jobs is used. A scan of 100,000 takes about a second.
+	// scanReuse is how long the result of scanning many jobs is used at least. A scan of 100,000 takes about a second.
 	scanReuse = time.Minute
+
+	// scanRest is how many times its own duration the result of a scan is used, so that scans of a million jobs take a
+	// few percent of a processor.
+	scanRest = 30
 
 	// scanWait is how long a status waits for a scan before it uses the previous result. Together with probeTimeout,
 	// it must stay below the two seconds that other members wait for a status.
@@ -28,7 +32,7 @@ const (
 
 // get returns the result of scan, which runs in the background, one at a time and for at most scanReuse. With
 // reuse, the result also serves later calls. After an error, the previous result stays.
-func (s *jobScan) get(ctx context.Context, wait time.Duration, scan func(context.Context) (found []suspect, reuse bool, err error)) []suspect {
+func (s *sharedScan[T]) get(ctx context.Context, wait time.Duration, scan func(context.Context) (found []T, reuse bool, err error)) []T {
 	s.mu.Lock()
 	if s.running == nil && time.Now().After(s.until) {
 		s.running = make(chan struct{})
@@ -48,9 +52,10 @@ func (s *jobScan) get(ctx context.Context, wait time.Duration, scan func(context
 	return s.found
 }
 
-func (s *jobScan) run(scan func(context.Context) ([]suspect, bool, error)) {
+func (s *sharedScan[T]) run(scan func(context.Context) ([]T, bool, error)) {
 	ctx, cancel := context.WithTimeout(context.Background(), scanReuse)
 	defer cancel()
+	began := time.Now()
 	found, reuse, err := scan(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,7 +63,7 @@ func (s *jobScan) run(scan func(context.Context) ([]suspect, bool, error)) {
 		s.found = found
 	}
 	if reuse {
-		s.until = time.Now().Add(scanReuse)
+		s.until = time.Now().Add(max(scanReuse, scanRest*time.Since(began)))
 	}
 	close(s.running)
 	s.running = nil

@@ -24,7 +24,7 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 	}
 	var older, open, shared, ending []string
 	reports := r.member.Standing().Reports
-	for _, m := range c.Candidates() {
+	for _, m := range gateway.WithoutRemote(c.Candidates()) {
 		if reports[m.Member].NoParams && len(k.ScopeNames()) > 0 {
 			older = append(older, fmt.Sprintf("member %s has a release without scopes, so it takes none of their jobs, and may show them to its callers: upgrade it", m.Member))
 		}
@@ -56,7 +56,11 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 		tokens, _ := c.Tokens() // the other parts report a failure
 		for _, t := range tokens {
 			if left := time.Until(t.ExpiresAt); t.Scope != "" && 0 < left && left < min(tokenNotice, t.ExpiresAt.Sub(t.CreatedAt)/2) {
-				ending = append(ending, fmt.Sprintf("token %s of scope %s expires on %s: create its successor", t.Name, t.Scope, t.ExpiresAt.Format(time.DateOnly)))
+				cure := "create its successor"
+				if t.Role == api.RoleWorker {
+					cure = "its workers stay, and only new ones need a successor"
+				}
+				ending = append(ending, fmt.Sprintf("token %s of scope %s expires on %s: %s", t.Name, t.Scope, t.ExpiresAt.Format(time.DateOnly), cure))
 			}
 		}
 	}

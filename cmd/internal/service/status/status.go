@@ -1,4 +1,4 @@
-// Package status finds the problems of a cluster: of its members (members.go, states.go), of its jobs (attention.go,
+// Package status finds the problems of a cluster: of its members (members.go, states.go, workers.go), of its jobs (attention.go,
 // worded by cure.go and summary.go; jobs.go), of its pauses, calendars and resources (definitions.go), of its limits and quotas (fills.go), and what only deserves a warning (scopes.go,
 // suspects.go). An overview adds counts for the first page of the web interface.
 package status
@@ -60,8 +60,9 @@ type Reporter struct {
 	peers    Peers
 	withheld *withheld.Names
 
-	overviews overviews
-	scan      jobScan
+	overviews  overviews
+	scan       sharedScan[suspect]
+	complaints sharedScan[complaint]
 }
 
 // New returns the reporter of a member.
@@ -117,7 +118,10 @@ func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 	if standing.Bugs != "" && c.Sees(orrery.AllScopes) { // they name jobs
 		s.Problem("%s", standing.Bugs)
 	}
+	complaints := make(chan []complaint, 1)
+	go func() { complaints <- r.complaints.get(c.Context(), complaintsWait, r.askWorkers) }()
 	r.addMembers(c, &s, standing.TooOld)
+	addWorkers(&s, c.Members(), <-complaints)
 	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
 	checks := []check{addCatalog, addDropped, addResources, addFills, addOutbox, addNext, r.addAttention(forOverview), addOpen, addOrphans, addEarly, addBothSides, r.addScopes}
 	if !forOverview { // which is built every second

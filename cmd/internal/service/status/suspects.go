@@ -35,7 +35,7 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 		return nil
 	}
 	members := slices.DeleteFunc(c.Candidates(), func(m orrery.Candidate) bool { return slices.Contains(s.Failed, m.Member) })
-	variables := r.withheld.Check(c.Context(), k, members)
+	variables := r.withheld.Check(c.Context(), k, gateway.WithoutRemote(members)) // a status does not wait for those
 	var lacking, changed, intruding []string
 	for _, j := range r.suspects(c, scanWait) {
 		scope := j.job.Scope()
@@ -85,7 +85,8 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 	var afterFailure []orrery.Job  // older jobs that run after a failure
 	cluster := explain.Of(c, k, c.Candidates())
 	now := time.Now()
-	total, err := c.ScanJobs(func(page []*orrerypb.JobView) bool {
+	err = c.JobPages(&orrerypb.ListJobsRequest{Disabled: gateway.OnlyEnabled}, gateway.All, func(page []*orrerypb.JobView, total int) bool {
+		reuse = total > gateway.PageSize
 		for _, v := range page {
 			job := gateway.DefinitionOf(v)
 			j := suspect{job: placedLike(job), variables: job.OuterVariables()}
@@ -105,7 +106,7 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 		}
 		return len(found)+len(afterFailure) < maxSuspects
 	})
-	if reuse = total > gateway.PageSize; err != nil {
+	if err != nil {
 		return nil, reuse, err
 	}
 	for _, job := range afterFailure {

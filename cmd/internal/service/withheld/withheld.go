@@ -32,6 +32,11 @@ type Ask func(ctx context.Context, member string) []string
 
 // Names knows which variables each member withholds. It is safe for concurrent use.
 type Names struct {
+	ordinary, remote *cache // apart, so that a slow remote worker delays only the jobs that go to remote workers
+}
+
+// cache has the recent answers of some members.
+type cache struct {
 	self string
 	own  []string
 	ask  Ask
@@ -47,11 +52,14 @@ type answer struct {
 
 // New returns the names for the member self, which withholds the sorted names own.
 func New(self string, own []string, ask Ask) *Names {
-	return &Names{self: self, own: own, ask: ask, lock: semaphore.NewWeighted(1), answers: map[string]answer{}}
+	empty := func() *cache {
+		return &cache{self: self, own: own, ask: ask, lock: semaphore.NewWeighted(1), answers: map[string]answer{}}
+	}
+	return &Names{empty(), empty()}
 }
 
 // of returns the names that each of the members withholds.
-func (n *Names) of(ctx context.Context, members []orrery.Candidate) map[string][]string {
+func (n *cache) of(ctx context.Context, members []orrery.Candidate) map[string][]string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout) // other callers share the answers
 	defer cancel()
 	all := map[string][]string{}
@@ -82,12 +90,18 @@ func (n *Names) of(ctx context.Context, members []orrery.Candidate) map[string][
 type Check struct {
 	catalog gateway.Catalog
 	members []orrery.Candidate
-	names   func() map[string][]string // sorted, by member
+
+	ordinary, remote func() map[string][]string // sorted, by member
 }
 
 // Check returns a check against the members.
 func (n *Names) Check(ctx context.Context, k gateway.Catalog, members []orrery.Candidate) Check {
-	return Check{k, members, sync.OnceValue(func() map[string][]string { return n.of(ctx, members) })}
+	once := func(from *cache, remote bool) func() map[string][]string {
+		return sync.OnceValue(func() map[string][]string {
+			return from.of(ctx, slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool { return gateway.IsRemote(m) != remote }))
+		})
+	}
+	return Check{k, members, once(n.ordinary, false), once(n.remote, true)}
 }
 
 // Lack names the variables that a job uses but does not inherit, and the members whose agents have them.
@@ -100,13 +114,20 @@ func (c Check) Lack(job orrery.Job, variables []string) (l Lack) {
 		return l
 	}
 	wanted := job.Placement(c.catalog.Config)
-	p := orrery.Placement{Tags: wanted.Tags, Executor: wanted.Executor, Confinement: c.catalog.Confine(&job)}
+	p := orrery.Placement{Tags: wanted.Tags, Scope: wanted.Scope, Executor: wanted.Executor, Confinement: c.catalog.Confine(&job)}
 	for _, m := range c.members {
+		if m.Drains = false; !p.Suits(m) {
+			continue
+		}
+		names := c.ordinary
+		if gateway.IsRemote(m) {
+			names = c.remote
+		}
 		lacked := slices.DeleteFunc(slices.Clone(variables), func(name string) bool {
-			_, withheld := slices.BinarySearch(c.names()[m.Member], name)
+			_, withheld := slices.BinarySearch(names()[m.Member], name)
 			return !withheld
 		})
-		if m.Drains = false; len(lacked) > 0 && p.Against(m) == "" {
+		if len(lacked) > 0 {
 			l.Variables, l.Members = append(l.Variables, lacked...), append(l.Members, m.Member)
 		}
 	}

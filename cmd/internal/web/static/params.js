@@ -6,12 +6,13 @@ import { labelled } from "./form.js";
 /** @typedef {import("../api").Param} Param */
 
 /**
- * paramFields makes a field for each parameter, in the order of the definition.
+ * paramFields makes a field for each parameter, in the order of the definition. Those that come from an item have none.
  * @param {import("../api").Job} job
  * @param {readonly import("../api").Value[]} [former] values to fill in; secret ones must be typed again
  */
-export function paramFields({ params }, former = []) {
-  const fields = Object.entries(params ?? {}).map(([name, param]) => {
+export function paramFields({ params, each }, former = []) {
+  const [item] = Object.keys(each ?? {});
+  const fields = Object.entries(params ?? {}).filter(([name, param]) => (param.from ?? name).split(".")[0] !== item).map(([name, param]) => {
     const preset = param.default ?? null;
     const value = former.find((one) => one.name === name && !one.secret && one.source !== "default")?.text ?? preset ?? "";
     return { name, preset, about: param.about, field: control(param, value, { "aria-label": name, required: preset === null, autofocus: preset === null && !value }) };

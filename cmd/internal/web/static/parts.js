@@ -73,9 +73,10 @@ const reasons = /** @type {Record<string, string>} */ ({
 
 /**
  * reasonText says why an execution ended as it did, or returns "".
- * @param {{reason?: string, exit_code?: number}} execution
+ * @param {{reason?: string, exit_code?: number, progress?: {text: string} | null}} execution
  */
-export function reasonText({ reason = "", exit_code }) {
+export function reasonText({ reason = "", exit_code, progress }) {
+  if (progress) return progress.text;
   const { code, words: detail } = reasonParts(reason);
   if (detail) return detail;
   if (code === "exit") return exit_code === undefined ? "an exit code" : `exit code ${exit_code}`;

@@ -26,7 +26,7 @@ const named = 5;
 export async function askToRun(name, again) {
   /** @type {[Job & {running: number}, Execution[], import("../api").Attention[]]} */
   const [job, [former], attention] = await Promise.all([
-    get(jobPath(name), { fields: "description,command,running,disabled,dependent_jobs,params,schedule,timezone" }),
+    get(jobPath(name), { fields: "description,command,running,disabled,dependent_jobs,params,each,schedule,timezone" }),
     again ? get(`v1/executions/${again}`, { output_size_limit: 1 }).catch(() => []) : [], // it may be gone
     get("v1/attention", { job: name }).catch(() => []), // an older release does not know it
   ]);

@@ -54,6 +54,9 @@ func Check(s *scenario.Scenario) error {
 	if s.UsesTriggers() {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have files or messages: only the model can", s.Name))
 	}
+	if len(s.Remotes) > 0 {
+		reject(s.Remotes[0].Line, "have remote workers: only the model and the sandbox can")
+	}
 	for _, k := range s.Knobs {
 		reject(k.Line, "break %s: agents have no knobs", k.Name)
 	}

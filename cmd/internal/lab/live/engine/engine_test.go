@@ -28,6 +28,7 @@ cluster  lost-after 12s
 job beat    every 1s   takes 50ms..200ms   kill-grace 1s
 job work    every 3s   takes 1s..2s        kill-grace 1s  retries 2 backoff 500ms  fails 20%  output 60
 job after   after work takes 100ms         kill-grace 1s
+job shards  every 5s takes 200ms           kill-grace 1s each 4 parallel 2
 
 clients 2  put, get, run, toggle, list, delete  rate 1/s
 
@@ -119,12 +120,12 @@ func TestARunCanBeStopped_long(t *testing.T) {
 }
 
 func TestUnsupportedLinesAreReported(t *testing.T) {
-	s := parse(t, "members 1 server\nlasts 1m\nat 1s skew leader ahead 3s\nat 2s crash leader\nat electing crash leader\n")
+	s := parse(t, "members 1 server, 1 agent\nlasts 1m\nat 1s skew leader ahead 3s\nat 2s crash leader\nat electing crash leader\nremote m2 tags a=b\n")
 	err := Check(s)
 	if err == nil {
 		t.Fatal("a skew and an election trigger are accepted")
 	}
-	for _, want := range []string{"test.scenario:3: the live engine cannot skew", "test.scenario:5: the live engine cannot wait for electing"} {
+	for _, want := range []string{"test.scenario:3: the live engine cannot skew", "test.scenario:5: the live engine cannot wait for electing", "test.scenario:6: the live engine cannot have remote workers"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %q, want %q in it", err, want)
 		}

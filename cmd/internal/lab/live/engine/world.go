@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -303,6 +304,15 @@ func (w *world) command(j scenario.Job) string {
 	}
 	for _, name := range j.Results {
 		words = append(words, "result="+name)
+	}
+	if l := j.Lists; l.Name != "" {
+		words = append(words, fmt.Sprintf("list=%s,%d,%d,%d", l.Name, l.Least, l.Most, l.Malformed))
+	}
+	if j.Each.Name != "" {
+		words = append(words, "param="+j.Each.Name)
+	}
+	for _, item := range j.FailsFor {
+		words = append(words, "fails-for="+j.Each.Name+"="+url.QueryEscape(item))
 	}
 	if j.IgnoresTerm {
 		words = append(words, "ignores-term")

@@ -1,6 +1,7 @@
 // Command job is the process that jobs run in a live cluster. It behaves as the scenario says and records that in the ledger.
 //
 //	job LEDGER SEED [takes=1s..3s] [fails=PPM] [fails-first=N] [hangs=PPM] [ignores-term] [output=BYTES] [param=NAME]... [result=NAME]...
+//		[list=NAME,LEAST,MOST,PPM] [fails-for=NAME=ITEM]...
 //
 // Its random choices depend only on the seed and the attempt. It is small, so that hundreds can start every second.
 package main
@@ -18,6 +19,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
 	"github.com/orrery-scheduler/orrery/netsim"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 func main() {
@@ -37,6 +39,8 @@ type behavior struct {
 	output          int
 	ignoresTerm     bool
 	params, results []string // names
+	list            scenario.List
+	itemFails       bool
 }
 
 // run does what the arguments say and returns the exit code.
@@ -69,7 +73,7 @@ func run(args []string) (code int, err error) {
 	}
 	rng := netsim.Stream(seed, fmt.Sprintf("plan/%s/%d/%d/%d", l.Job, l.Execution, l.Slot, l.Attempt))
 	takes, hangs := netsim.Between(rng, d.lo, d.hi), netsim.PPM(rng, d.hangs)
-	if fails := netsim.PPM(rng, d.fails); fails || l.Attempt <= d.failsFirst {
+	if fails := netsim.PPM(rng, d.fails); fails || l.Attempt <= d.failsFirst || d.itemFails {
 		l.Code = 1 + int(netsim.Below(rng, 100))
 	}
 	os.Stdout.Write(ledger.Output(l, d.output))
@@ -90,7 +94,10 @@ func exchange(l ledger.Line, d behavior) (url.Values, error) {
 	for _, name := range d.results {
 		values.Add(ledger.Result, fmt.Sprintf("%s=%[1]s@%d.%d.%d", name, l.Execution, l.Slot, l.Attempt))
 	}
-	if len(d.results) == 0 {
+	if d.list.Name != "" {
+		values.Add(ledger.Result, d.list.Name+"="+d.list.Text(l.Execution, l.Slot, l.Attempt))
+	}
+	if !values.Has(ledger.Result) {
 		return values, nil
 	}
 	return values, os.WriteFile(os.Getenv("ORRERY_RESULTS"), []byte(strings.Join(values[ledger.Result], "\n")), 0o600)
@@ -120,6 +127,11 @@ func parse(args []string) (d behavior, err error) {
 			d.params = append(d.params, value)
 		case "result":
 			d.results = append(d.results, value)
+		case "list":
+			_, err = fmt.Sscan(strings.ReplaceAll(value, ",", " "), &d.list.Name, &d.list.Least, &d.list.Most, &d.list.Malformed)
+		case "fails-for":
+			param, item, _ := strings.Cut(value, "=")
+			d.itemFails = d.itemFails || url.QueryEscape(os.Getenv(param)) == item
 		case "ignores-term":
 			d.ignoresTerm = true
 		default:

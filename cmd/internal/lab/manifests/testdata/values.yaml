@@ -1,4 +1,4 @@
-# Every value of the chart, each unlike its default.
+# Every value of the chart except remote, each unlike its default.
 image: {repository: registry.example.com/orrery, tag: "1.0", pullPolicy: IfNotPresent}
 imagePullSecrets: [{name: registry}]
 servers: 5

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -46,7 +47,7 @@ func NewOrder(c *gateway.Client, r Request) (order Order, err error) {
 		return order, err
 	}
 	day := stored.Day
-	day.Members, day.Late = rehearse.MembersOf(r.Members), time.Minute
+	day.Members, day.Late = append(rehearse.MembersOf(r.Members), hiddenMembers(c)...), time.Minute
 	order.Zone, order.Suggest = cmp.Or(r.Timezone, day.Config.Zone, "UTC"), r.Suggest
 	if day.From, day.To, err = r.period(order.Zone); err != nil {
 		return order, err
@@ -74,6 +75,16 @@ func NewOrder(c *gateway.Client, r Request) (order Order, err error) {
 		return order, allowMoves(order.Day.Jobs, r.Moves)
 	}
 	return order, r.disturb(&order, day)
+}
+
+// hiddenMembers returns the remote workers of other scopes, without their names. Otherwise their jobs would wait all
+// day, and so would the caller's that depend on them.
+func hiddenMembers(c *gateway.Client) []rehearse.Member {
+	all := rehearse.MembersOf(slices.DeleteFunc(c.AsMember().Members(), c.SeesMember))
+	for i := range all {
+		all[i].Name, all[i].Load = fmt.Sprintf("(remote worker %d)", i+1), true
+	}
+	return all
 }
 
 // check rejects contradictions, and jobs that would replace those of other scopes.

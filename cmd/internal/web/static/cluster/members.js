@@ -3,7 +3,8 @@
 import { post, request } from "../api.js";
 import { confirm, toast } from "../dialog.js";
 import { h } from "../dom.js";
-import { action, badge, time, undoable } from "../parts.js";
+import { warnings } from "../executions/cut.js";
+import { action, badge, scopeName, time, undoable } from "../parts.js";
 import { cluster } from "../state.js";
 import { plural } from "../time.js";
 
@@ -53,41 +54,60 @@ const own = ["bootstrap", "expect", "port", "rpc_addr", "server", "version"];
 /** leads says whether a server leads. */
 const leads = (/** @type {Known} */ known, /** @type {string} */ name) => known.peers?.find((peer) => peer.leader)?.node === name || cluster.overview?.leader === name;
 
+/** shownTags returns a member's tags without the internal ones, sorted. */
+const shownTags = (/** @type {Member} */ m) => Object.entries(m.Tags ?? {}).filter(([name]) => !own.includes(name) || isGranted(m, name)).sort();
+
+/** isGranted says whether a remote worker has a tag from its token. It chooses the others itself. */
+const isGranted = (/** @type {Member} */ m, /** @type {string} */ name) => Object.hasOwn(m.remote?.tags ?? {}, name);
+
+/** rank puts failed members first. Remote workers come after the servers, so that hundreds of them hide none. */
+function rank(/** @type {Member} */ m) {
+  if (m.statusText === "left") return 5;
+  if (m.statusText === "failed") return m.remote ? 2 : 0;
+  return m.server ? 1 : m.remote ? 4 : 3;
+}
+
 /**
- * table lists the members, failed ones first.
+ * table lists the first members.
  * @param {Known} known
+ * @param {object} shown
+ * @param {string} shown.filter a part of their name, or of a tag
+ * @param {number} shown.limit
+ * @param {() => void} shown.showAll lifts the limit
  * @param {() => unknown} done is called when a member may have changed
  */
-export function table(known, done) {
-  const rank = (/** @type {Member} */ m) => (m.statusText === "failed" ? 0 : m.statusText === "left" ? 3 : m.server ? 1 : 2);
-  const members = [...known.members].sort((a, b) => rank(a) - rank(b) || a.Name.localeCompare(b.Name, "en", { numeric: true }));
+export function table(known, { filter, limit, showAll }, done) {
+  const matches = (/** @type {Member} */ m) => [m.Name, ...shownTags(m).map((tag) => tag.join("="))].some((text) => text.toLowerCase().includes(filter.trim().toLowerCase()));
+  const members = known.members.filter(matches).sort((a, b) => rank(a) - rank(b) || a.Name.localeCompare(b.Name, "en", { numeric: true }));
   const newest = versions(known.members).at(0)?.[0];
-  const unknown = (known.peers ?? []).filter((peer) => !members.some((m) => m.Name === peer.node));
-  return h("table", { class: "members" },
+  const unknown = (known.peers ?? []).filter((peer) => !known.members.some((m) => m.Name === peer.node));
+  return [h("table", { class: "members" },
     h("thead", null, h("tr", null, ["Member", "State", "Role", "Version", "Runs", "Tags", "Executors", ""].map((text) => h("th", { scope: "col" }, text)))),
-    h("tbody", null, members.map((m) => h("tr", { "data-key": m.Name, "data-row": true },
-      h("td", { class: "name" }, h("b", null, m.Name), h("span", { class: "soft" }, m.Addr)),
-      h("td", { class: "state" }, badge(...(states[m.statusText] ?? ["", m.statusText])), m.draining && m.statusText === "alive" && [" ", badge("disabled", "drained")]),
+    h("tbody", null, members.slice(0, limit).map((m) => h("tr", { "data-key": m.Name, "data-row": true },
+      h("td", { class: "name" }, h("b", { title: m.Name }, m.Name), h("span", { class: "soft" }, m.remote ? `token ${m.remote.token}` : m.Addr)),
+      h("td", { class: "state" }, m.remote && m.statusText === "failed" ? badge("failed", "not connected") : badge(...(states[m.statusText] ?? ["", m.statusText])), m.draining && m.statusText === "alive" && [" ", badge("disabled", "drained")]),
       h("td", { class: "part" }, role(known, m)),
       h("td", { class: m.version !== newest && m.statusText === "alive" ? "version other" : "version" }, m.version ?? ""),
       h("td", { class: "load" }, runs(known, m.Name)),
-      h("td", { class: "tags" }, Object.entries(m.Tags ?? {}).filter(([name]) => !own.includes(name)).sort().map(([name, value]) => h("span", { class: "tag" }, `${name}=${value}`))),
+      h("td", { class: "tags" }, shownTags(m).map(([name, value]) => h("span", isGranted(m, name) ? { class: "tag granted", title: "From its token" } : { class: "tag" }, `${name}=${value}`))),
       h("td", { class: "executors soft" }, (m.executors ?? []).join(", ")),
       h("td", { class: "does" }, buttons(known, m, done)))),
     unknown.map((peer) => h("tr", { "data-key": `log ${peer.node}`, "data-row": true },
       h("td", { class: "name" }, h("b", null, peer.node), h("span", { class: "soft" }, peer.address)), h("td", { class: "state" }, badge("lost", "unknown")),
-      h("td", { class: "part", colspan: 5 }, peer.voter ? "raft server with a vote" : "raft server"), h("td", { class: "does" }, remove(known, peer.node, true, done))))));
+      h("td", { class: "part", colspan: 5 }, peer.voter ? "raft server with a vote" : "raft server"), h("td", { class: "does" }, remove(known, peer.node, true, done)))))),
+  !members.length && h("p", { class: "soft rest" }, "No member has this in its name or tags."),
+  members.length > limit && h("p", { class: "soft rest" }, `These are the first ${limit} of ${plural(members.length, "member")}. `, h("button", { type: "button", class: "small", onclick: showAll }, "Show all"))];
 }
 
 /**
- * versions lists the versions of the live members, newest first, each with its members.
+ * versions lists the versions of the live members, newest first, each with its members. Remote workers do not count: they may claim any.
  * @param {readonly Member[]} members
  * @returns {[string, string[]][]}
  */
 export function versions(members) {
   /** @type {Map<string, string[]>} */
   const all = new Map();
-  for (const m of members) if (m.statusText === "alive" && m.version) all.set(m.version, [...(all.get(m.version) ?? []), m.Name]);
+  for (const m of members) if (m.statusText === "alive" && m.version && !m.remote) all.set(m.version, [...(all.get(m.version) ?? []), m.Name]);
   return [...all].sort(([a], [b]) => b.localeCompare(a, "en", { numeric: true }));
 }
 
@@ -97,6 +117,7 @@ export function versions(members) {
  * @param {Member} m
  */
 function role(known, m) {
+  if (m.remote) return `remote worker for ${scopeName(m.remote.scope)}`;
   if (!m.server) return "worker";
   if (leads(known, m.Name)) return [h("b", null, "leads"), cluster.overview?.since && [" since ", time(cluster.overview.since)]];
   const behind = cluster.overview?.behind.find((/** @type {import("../../api").Lag} */ lag) => lag.member === m.Name);
@@ -121,13 +142,24 @@ function runs({ running, more }, name) {
  * @param {() => unknown} done
  */
 function buttons(known, m, done) {
-  if (m.statusText === "failed" || m.statusText === "left") return remove(known, m.Name, m.server, done);
+  if (m.statusText === "failed" || m.statusText === "left") return m.remote ? removeWorker(known, m, done) : remove(known, m.Name, m.server, done);
   return [
     leads(known, m.Name) && action({ label: "Transfer", role: "admin", scope: "*", class: "small", name: `Transfer leadership from ${m.Name}`, not: servers(known).length > 1 ? "" : "No other server can lead.", act: () => transferLeadership(m.Name, done) }),
     m.draining
       ? action({ label: "Undrain", role: "admin", scope: "*", class: "small", name: `Undrain ${m.Name}`, act: () => setDrained(m.Name, false, done) })
       : action({ label: "Drain", role: "admin", scope: "*", class: "small", name: `Drain ${m.Name}`, act: () => drain(known, m, done) }),
+    m.remote && removeWorker(known, m, done),
   ];
+}
+
+/**
+ * canStandIn says whether another member may get a member's jobs, as far as being remote decides that.
+ * @param {Member} other
+ * @param {Member} m
+ */
+function canStandIn(other, { remote }) {
+  if (!remote) return !other.remote;
+  return [undefined, "*", remote.scope].includes(other.remote?.scope) && Object.entries(remote.tags).every(([name, value]) => other.Tags?.[name] === value);
 }
 
 /** @param {Known} known */
@@ -139,12 +171,12 @@ const servers = ({ members }) => members.filter((m) => m.server && m.statusText 
  * @param {() => unknown} done
  */
 async function drain(known, m, done) {
-  const others = known.members.filter((other) => other.Name !== m.Name && other.statusText === "alive" && !other.draining);
+  const others = known.members.filter((other) => other.Name !== m.Name && canStandIn(other, m) && other.statusText === "alive" && !other.draining);
   const lost = (m.executors ?? []).filter((name) => !others.some((other) => other.executors?.includes(name)));
   const n = known.running?.get(m.Name) ?? 0;
   const confirmed = await confirm(`Drain ${m.Name}?`, [
     h("p", null, "It gets no new work until it is undrained, even after a restart. ", n ? `Running there, and allowed to finish: ${plural(n, "execution")}.` : "Nothing is running there.", m.server && " It keeps its vote."),
-    !others.length ? h("p", { class: "warns" }, "No other member accepts work: all jobs will wait.") : lost.length > 0 && h("p", { class: "warns" }, `No other member has ${lost.join(", ")}: jobs that need it will wait.`),
+    !others.length ? h("p", { class: "warns" }, m.remote ? "No other member has the tags of its token: jobs that name them will wait." : "No other member accepts work: all jobs will wait.") : lost.length > 0 && h("p", { class: "warns" }, `No other member has ${lost.join(", ")}: jobs that need it will wait.`),
   ], `Drain ${m.Name}`);
   if (confirmed) await setDrained(m.Name, true, done);
 }
@@ -194,6 +226,29 @@ function remove(known, name, server, done) {
       if (!confirmed) return;
       await request("DELETE", `v1/members/${encodeURIComponent(name)}`);
       toast(`${name} removed.`);
+      await done();
+    },
+  });
+}
+
+/**
+ * removeWorker returns the button that removes a remote worker, connected or not.
+ * @param {Known} known
+ * @param {Member} m
+ * @param {() => unknown} done
+ */
+function removeWorker(known, { Name: name }, done) {
+  return action({
+    label: "Remove", role: "admin", scope: "*", class: "small danger", name: `Remove ${name}`,
+    act: async () => {
+      const n = known.running?.get(name) ?? 0;
+      const confirmed = await confirm(`Remove ${name}?`, [
+        h("p", null, "Its key becomes void, and it gets no more jobs. To return, it needs an empty data-dir and a valid token."),
+        n > 0 && h("p", { class: "warns" }, `Running there, and will be lost: ${plural(n, "execution")}. To avoid that, drain it first.`),
+      ], `Remove ${name}`, { danger: true });
+      if (!confirmed) return;
+      const warned = warnings((await request("DELETE", `v1/members/${encodeURIComponent(name)}`)).headers);
+      toast([`${name} removed.`, warned.map((text) => ` But ${text}`)], "good", { stays: warned.length > 0 });
       await done();
     },
   });

@@ -80,6 +80,11 @@ params:                 # commands find them as variables
   format: {choices: [pdf, xml], default: pdf}
 command: echo "a report for $customer as $format"
 `],
+  items: ["For each item", `${head}each: {customer: [acme, globex]}  # or {customer: {from: JOB.RESULT}}
+parallel: 8             # at a time
+stop_after: 3           # failures
+command: echo "billing $customer"
+`],
   file: ["For each file", `name: my-job
 triggers:               # or call, kafka, nats, rabbitmq
 - file: /srv/in/*.csv

@@ -40,7 +40,7 @@ export function testRun(o) {
 
   /** @param {string} text */
   async function start(text) {
-    const hasParams = /^(params|[\s{,]*"params"):/m.test(text);
+    const hasParams = /^(params|each|[\s{,]*"(params|each)"):/m.test(text);
     const values = agreed && !hasParams ? {} : await ask("Start a test run?", [h("p", null, "This really runs the job as it is written here, once, on one member."),
       h("p", null, "It is not saved, no job runs after it, and nobody is notified."), hasParams && params.node], { does: "Start", act: async () => (hasParams ? params.values() : {}) });
     if (!values || o.signal.aborted) return;

@@ -14,26 +14,27 @@ const ms = (at) => instant(at)?.getTime() ?? 0;
 
 /**
  * course draws the attempts and waits of an execution.
- * @param {Part[]} parts one for each member that it runs on
+ * @param {Part[]} parts one for each member that it runs on, or some of its items
  * @param {object} o
- * @param {Part} o.chosen
+ * @param {Part} [o.chosen]
  * @param {(slot: number) => string} o.address of a part
  * @param {boolean} o.all
- * @param {() => void} o.more shows all
+ * @param {() => void} [o.more] shows all
  */
 export function course(parts, o) {
   const now = Date.now();
   const from = Math.min(...parts.map((x) => Math.min(ms(x.due) || Infinity, ms(x.created_at))));
-  const to = Math.max(from + 1, ...parts.map((x) => endOf(x, now)));
-  const order = parts.map((x, slot) => ({ x, slot }));
-  if (parts.length > most) order.sort((a, b) => Number(isBad(b.x)) - Number(isBad(a.x)) || a.slot - b.slot);
+  const end = Math.max(from + 1, ...parts.map((x) => endOf(x, now)));
+  const to = parts[0].item ? end + (end - from) / 50 : end; // a short last item would be clipped
+  const order = parts.map((x) => ({ x, slot: Number(x.id.split(".")[1] ?? 0) }));
+  if (parts.length > most && !parts[0].item) order.sort((a, b) => Number(isBad(b.x)) - Number(isBad(a.x)) || a.slot - b.slot);
   const shown = o.all ? order : order.slice(0, most);
   return [
     timeline({
       label: "Attempts and waits", from, to, scale: scale(to - from),
       rows: shown.map(({ x, slot }) => ({
         key: String(slot), bars: bars(x, now),
-        label: parts.length === 1 ? where(x) || "no member yet" : [h("a", { href: o.address(slot), "aria-current": x === o.chosen ? "true" : null, "data-row": true }, where(x) || `member ${slot + 1}`), badge(x.state)],
+        label: parts.length === 1 && !x.item ? where(x) || "no member yet" : [h("a", { href: o.address(slot), "aria-current": x.id === o.chosen?.id ? "true" : null, "data-row": true }, x.item || where(x) || `member ${slot + 1}`), badge(x.state)],
       })),
     }),
     order.length > shown.length && h("button", { class: "small", onclick: o.more }, `All ${plural(order.length, "member")}`),

@@ -52,7 +52,7 @@ function runOf(parts) {
   const part = parts.reduce((a, b) => (worst.indexOf(b.state) < worst.indexOf(a.state) ? b : a));
   const ms = (/** @type {string | undefined} */ at) => instant(at)?.getTime() ?? 0;
   const open = parts.some(isOpen);
-  const begun = ms(part.attempts?.[0]?.assigned_at);
+  const begun = ms(part.attempts?.[0]?.assigned_at ?? part.started_at);
   const from = begun || (part.state === "skipped" && ms(part.due)) || ms(part.created_at);
   return { id: part.group, job: part.job_name, state: part.state, part, parts: parts.length, from, to: open ? 0 : Math.max(from, ...parts.map((x) => ms(x.skipped_to) || ms(x.finished_at))) };
 }

@@ -32,7 +32,7 @@ async function repair(x, how, values, stay) {
 export function retry(parts, o = {}) {
   const [x] = parts;
   const left = parts.filter((part) => part.state !== "succeeded").length;
-  const what = left === 0 ? "The jobs after it that did not succeed run again" : parts.length > 1 ? `It runs again on ${left} of ${parts.length} members` : "It runs again";
+  const what = left === 0 ? "The jobs after it that did not succeed run again" : x.progress ? `Only the ${plural(x.progress.total - x.progress.succeeded, x.progress.of)} that did not succeed will run again` : parts.length > 1 ? `It runs again on ${left} of ${parts.length} members` : "It runs again";
   const changed = left > 0 && (Boolean(x.values?.length) || x.reason === "parameters") && valueLines("Parameters to change");
   return ask(`Retry execution ${x.group} of ${x.job_name}?`, [
     h("p", null, `${what}, with the same parameters and date, and today’s definition. Jobs that wait for a success then follow.`),

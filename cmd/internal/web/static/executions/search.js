@@ -69,7 +69,7 @@ export function search(text, filter, signal) {
 
   /** @param {AbortSignal} stop */
   async function list(stop) {
-    const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, scope: team(), skipped: "false", limit: 200, before, output_size_limit: 1 }, signal: stop });
+    const { data, headers } = await request("GET", "v1/executions", { query: { ...filter, scope: team(), skipped: "false", items: "true", limit: 200, before, output_size_limit: 1 }, signal: stop });
     waiting.push(...data);
     for (const warning of warnings(headers)) warned.add(warning);
     before = headers.get("X-Orrery-More");

@@ -55,6 +55,8 @@ export function head(summary, refresh) {
       h("p", { class: "soft facts-line" }, h("span", { class: "schedule", title: job.schedule || job.schedule_text }, job.schedule_text || job.schedule || "no schedule"),
         scopeOf(job) && h("span", null, "in scope ", scopeOf(job)),
         owner && h("span", null, "owned by ", mail ? h("a", { href: mail }, owner) : owner),
+        job.each && h("span", null, typeof job.each === "number" ? `in ${job.each} shards` : `for each ${Object.keys(job.each)[0]}`),
+        job.parallel && h("span", null, `${job.parallel} at a time`),
         job.uses && h("span", null, "uses ", Object.entries(job.uses).map(([resource, amount]) => `${resource}: ${amount}`).join(", ")),
         describeNotify(job) && h("span", null, describeNotify(job)),
         job.updated_at && h("span", null, "changed ", h("a", { href: jobAddress(name, "?tab=versions") }, time(job.updated_at, { ago: true }))))),
@@ -112,7 +114,7 @@ function sentence({ job, runs, last, failing, attention }) {
   const trouble = attention.find((a) => a.job === job.name && !a.acknowledged && a.kind !== "failed"); // how says that
   return [
     trouble && h("span", { class: "bad" }, `It ${kinds[trouble.kind]?.[1] ?? "needs attention"}. `),
-    open ? ["Running for ", lasting(open.started_at), open.node_name && ` on ${open.node_name}`, ". ", how && [how, "."]]
+    open ? ["Running for ", lasting(open.started_at), open.node_name && ` on ${open.node_name}`, open.progress && `: ${open.progress.text}`, ". ", how && [how, "."]]
       : [how ?? "Never ran", ahead(job, Boolean(latest && isBad(latest))), "."],
     failed > (failing?.failures ?? 0) && ended.length > 1 && ` ${failed === ended.length ? "All" : failed} of the last ${ended.length} runs failed.`,
     last?.state === "queued" && h("span", { class: "amber" }, ` Waiting since `, time(last.created_at), waits && `: ${waits}`, "."),

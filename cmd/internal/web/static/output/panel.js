@@ -46,7 +46,11 @@ export function outputPanel(page) {
     const attempt = attemptOf(x, Number(query.get("attempt")))?.n;
     const stream = query.get("stream") ?? "";
     const key = `${x.id}/${attempt}/${stream}`;
-    if (!attempt) return void show(node);
+    if (!attempt) {
+      shown?.left.abort();
+      shown = null;
+      return show(node);
+    }
     if (key !== shown?.key) open(x, key, { job: x.job_name, id: x.id, attempt, stream });
     else redraw?.();
     mark();

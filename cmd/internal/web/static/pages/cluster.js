@@ -20,6 +20,9 @@ import { plural } from "../time.js";
 /** counted is the most running executions to count. */
 const counted = 1000;
 
+/** listed is how many members are shown at first. */
+const listed = 25;
+
 /** often is the refresh interval for those counts, in milliseconds. */
 const often = 5000;
 
@@ -31,12 +34,17 @@ export async function open(page) {
   const head = h("section", { class: "verdict" }, h("h1", null, "Cluster"));
   const pauses = h("div", { class: "pauses" });
 
+  let limit = listed;
+  const showAll = () => { limit = Infinity; members.redraw(); };
+  const filter = h("input", { type: "search", "aria-label": "Filter members by name or tag", placeholder: "Filter members by name or tag", hidden: true, spellcheck: "false", oninput: () => members.redraw() });
+  /** @type {ReturnType<typeof panel>} */
   const members = panel({
     title: "Members", signal: page.signal, class: "members-panel", when: (digest) => digest.more || digest.cluster,
     load: known,
     view: (answer) => {
       drawHead(head, answer);
-      return table(answer, async () => { await members.refresh(); await loadOverview(); });
+      filter.hidden = answer.members.length <= listed && !filter.value;
+      return table(answer, { filter: filter.value, limit, showAll }, async () => { await members.refresh(); await loadOverview(); });
     },
   });
   /** @type {ReturnType<typeof panel>} */
@@ -64,7 +72,7 @@ export async function open(page) {
   const again = setInterval(() => document.hidden || document.querySelector("dialog[open]") || members.refresh(), often);
   page.signal.addEventListener("abort", () => clearInterval(again));
   return {
-    node: h("div", { class: "cluster" }, head, members.node, h("div", { class: "columns" }, config.node, h("div", null, pauses, definitions("resource", page.signal).node, snapshot)), did.node),
+    node: h("div", { class: "cluster" }, head, filter, members.node, h("div", { class: "columns" }, config.node, h("div", null, pauses, definitions("resource", page.signal).node, snapshot)), did.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
       query = now;
       did.refresh();
@@ -81,7 +89,7 @@ async function known(signal) {
   const [members, peers, running] = await Promise.all([
     get("v1/members", {}, signal),
     get("v1/raft/peers", {}, signal).catch(() => null),
-    request("GET", "v1/executions", { query: { state: "running,cancelling", limit: counted, output_size_limit: 1 }, signal }).catch(() => null),
+    request("GET", "v1/executions", { query: { state: "running,cancelling", items: "true", limit: counted, output_size_limit: 1 }, signal }).catch(() => null),
   ]);
   /** @type {Map<string, number>} */
   const by = new Map();
@@ -136,7 +144,7 @@ const words = /** @type {Record<string, string>} */ ({
   pause_schedule: "paused the schedule", resume_schedule: "resumed the schedule", pause_writes: "paused job changes", resume_writes: "resumed job changes", set_config: "changed the settings", set_archive: "set the archive", flush_archive: "flushed the archive", delete_archive: "turned off the archive",
   put_calendar: "saved the calendar", delete_calendar: "deleted the calendar", put_pause: "saved the pause", delete_pause: "deleted the pause", resume_pause: "ended the pause", cancel_backfill: "cancelled the backfill of",
   put_resource: "saved the resource", delete_resource: "deleted the resource", release_execution: "released", retry_execution: "retried", mark_done: "marked as done", cancel_booking: "cancelled a booking of",
-  set_secret: "set the secret", remove_secret: "removed the secret", leave: "made a member leave", join: "made a member rejoin", drain_member: "drained", undrain_member: "undrained", remove_member: "removed the member", remove_server: "removed the raft server",
+  set_secret: "set the secret", remove_secret: "removed the secret", leave: "made a member leave", join: "made a member rejoin", drain_member: "drained", undrain_member: "undrained", remove_member: "removed the member", admit_worker: "admitted the remote worker", close_link: "closed the link of", remove_server: "removed the raft server",
   log_in: "logged in", end_login: "ended a login of", put_scope: "saved the scope", delete_scope: "deleted the scope", create_token: "created the token", revoke_token: "revoked the token",
   transfer_leadership: "transferred leadership", dismiss_dropped_writes: "dismissed the dropped writes", choose_state: "chose the state of", take_snapshot: "took a snapshot", save_recording: "saved the recording of", restore_snapshot: "restored a snapshot",
 });

@@ -48,6 +48,9 @@ export function open(page) {
   let loaded = null;
   /** @type {Around | null} */
   let around = null;
+  /** @type {ReturnType<typeof import("../executions/items.js").itemList> | undefined} */
+  let items;
+  const place = h("div", { class: "item-list" });
 
   /**
    * chosen returns the part to show: the one that the URL names, or else one that failed.
@@ -65,7 +68,11 @@ export function open(page) {
       loaded = { parts, why, part: chosen(parts) };
       if (!page.signal.aborted) subject.scope = loaded.part.scope ?? "";
       page.title(`${loaded.part.job_name} ${id}`);
-      output.update(loaded.part, query);
+      if (loaded.part.progress?.total) {
+        const { itemList } = await import("../executions/items.js");
+        if (!items) place.append((items = itemList(page, id, () => /** @type {Loaded} */ (loaded).part, (x) => output.update(x, query))).node);
+      }
+      showOutput();
       if (!around) loadNeighbours(loaded.part);
       return loaded;
     },
@@ -74,12 +81,14 @@ export function open(page) {
       facts(loaded, around),
       values(loaded.part, around?.params),
       (loaded.why?.members?.length ?? 0) > 0 && members(/** @type {Why} */ (loaded.why)),
-      loaded.part.state !== "skipped" && course(loaded.parts, {
+      loaded.part.state !== "skipped" && !loaded.part.progress && !loaded.part.problem && course(loaded.parts, {
         chosen: loaded.part, all, address: (n) => `${executionAddress(/** @type {Loaded} */ (loaded).part.job_name, id)}?slot=${n}`,
         more: () => { all = true; about.redraw(); },
       }),
     ],
   });
+
+  const showOutput = () => (items ? items.refresh() : loaded && output.update(loaded.part, query));
 
   /** @param {Part} x */
   async function loadNeighbours(x) {
@@ -94,15 +103,15 @@ export function open(page) {
     about.redraw();
   }
 
-  const second = setInterval(() => { if (!document.hidden && loaded?.parts.some(isOpen)) about.redraw(); }, 1000);
+  const second = setInterval(() => { if (!document.hidden && loaded?.parts.some(isOpen)) for (const one of [about, items]) one?.redraw(); }, 1000);
   page.signal.addEventListener("abort", () => clearInterval(second));
   return {
-    node: h("div", { class: "execution" }, about.node, output.node),
+    node: h("div", { class: "execution" }, about.node, place, output.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
       query = now;
       if (!loaded) return;
       loaded.part = chosen(loaded.parts);
-      output.update(loaded.part, query);
+      showOutput();
       about.redraw();
     },
   };
@@ -163,7 +172,7 @@ function head(loaded, id, around) {
       open && action({
         label: "Cancel", role: "run", class: "danger",
         act: async () => {
-          if (!(await confirm(`Cancel execution ${id} of ${job}?`, part.attempts?.length ? "It is stopped on all its members and not retried." : "It will not start.", "Cancel the execution", { danger: true, stay: "Go back" }))) return;
+          if (!(await confirm(`Cancel execution ${id} of ${job}?`, part.attempts?.length || part.progress ? "It is stopped on all its members and not retried." : "It will not start.", "Cancel the execution", { danger: true, stay: "Go back" }))) return;
           await post(jobPath(job, `/executions/${encodeURIComponent(id)}/cancel`));
           toast("Cancelling.");
         },
@@ -180,7 +189,7 @@ function head(loaded, id, around) {
 function facts({ part, parts }, around) {
   const job = part.job_name;
   const at = (/** @type {string | Date} */ instant) => time(instant, { zone: around?.zone });
-  const begun = instant(part.attempts?.[0]?.assigned_at);
+  const begun = instant(part.attempts?.[0]?.assigned_at ?? part.started_at);
   const due = instant(part.due);
   const lateBy = due && begun && !part.backfill && !part.repairs ? (begun.getTime() - due.getTime()) / 1000 : 0;
   const lasts = took(part);

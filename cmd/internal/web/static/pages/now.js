@@ -41,7 +41,7 @@ export function open(page) {
     title: "Running", signal: page.signal, when: changed,
     load: (signal) => get("v1/executions", { limit: 50, state: "running,cancelling", scope: team() }, signal),
     view: (/** @type {Execution[]} */ all) => all.length === 0 ? empty("Nothing is running.") : h("ul", { class: "rows" }, all.map((x) => h("li", { "data-key": x.id, "data-row": true },
-      h("a", { href: executionAddress(x.job_name, x.id) }, x.job_name), h("span", { class: "soft" }, x.node_name), h("span", { class: "end" }, "for ", lasting(x.started_at))))),
+      h("a", { href: executionAddress(x.job_name, x.id) }, x.job_name), h("span", { class: "soft" }, x.progress?.text ?? x.node_name), h("span", { class: "end" }, "for ", lasting(x.started_at))))),
   });
   const waiting = panel({
     title: "Waiting", signal: page.signal, when: changed,

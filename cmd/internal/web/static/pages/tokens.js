@@ -1,10 +1,11 @@
 // The cluster's tokens and people's logins: creating and revoking them.
 
 import { nameField, scopeField, section } from "../access/section.js";
-import { address, pathOf, post, request } from "../api.js";
+import { address, pathOf, request } from "../api.js";
 import { confirm, openDialog, toast } from "../dialog.js";
 import { h } from "../dom.js";
-import { ask, choice, labelled } from "../form.js";
+import { warnings } from "../executions/cut.js";
+import { ask, choice, labelled, mistakes } from "../form.js";
 import { action, copy, scopeName, time } from "../parts.js";
 import { may, me } from "../state.js";
 import { plural } from "../time.js";
@@ -18,7 +19,27 @@ const soon = 14 * 24 * 3600 * 1000;
 const roles = {
   read: "see jobs, executions and output", run: "also run, retry and cancel jobs", write: "also change jobs, calendars, pauses and secrets",
   admin: "also change roles, and revoke tokens", ping: "only report the runs of jobs elsewhere", proxy: "for a proxy that logs people in to the whole cluster",
+  worker: "only admit remote workers",
 };
+
+/** named is how many of a token's workers are named. */
+const named = 5;
+
+/** @param {readonly string[]} names */
+const someOf = (names) => names.slice(0, named).join(", ") + (names.length > named ? ` and ${names.length - named} more` : "");
+
+/** @param {Token["tags"]} tags */
+const tagWords = (tags) => Object.entries(tags ?? {}).map((tag) => tag.join("="));
+
+/**
+ * parseTags reads tags such as "site=berlin, floor=2". It throws if they are invalid.
+ * @param {string} text
+ */
+function parseTags(text) {
+  const pairs = text.split(",").filter((tag) => tag.trim()).map((tag) => tag.split("=").map((part) => part.trim()));
+  if (pairs.some((pair) => pair.length !== 2) || new Set(pairs.map(([name]) => name)).size < pairs.length) throw new Error("Tags: expected name=value, separated by commas, and each name once");
+  return Object.fromEntries(pairs);
+}
 
 /** @param {import("../navigation.js").Page} page */
 export const open = (page) => section(page, {
@@ -44,9 +65,9 @@ function row(token, refresh) {
   const left = Date.parse(expires) - Date.now();
   const needs = /** @type {const} */ ({ role: "admin", scope: scope ?? "*", class: "small danger" });
   return h("li", { "data-key": id, "data-row": true },
-    h("div", null, h("b", null, name), " ", (scope ? [`${role} in ${scopeName(scope)}`] : groups ?? []).map((word) => h("span", { class: "word" }, word)),
+    h("div", null, h("b", null, name), " ", (scope ? [`${role} in ${scopeName(scope)}`, ...tagWords(token.tags)] : groups ?? []).map((word) => h("span", { class: "word" }, word)),
       h("p", { class: "soft" }, h("span", { class: scope && left < soon ? "amber" : null }, left > 0 ? "Expires " : "Expired ", time(expires, { seconds: false })),
-        scope ? [used ? ` · last used ${used} (UTC)` : " · never used", ` · created by ${by}`] : [" · logged in ", time(token.created_at, { seconds: false })])),
+        scope ? [used ? ` · last used ${used} (UTC)` : " · never used", ` · created by ${by}`, token.workers && ` · admitted ${someOf(token.workers)}`] : [" · logged in ", time(token.created_at, { seconds: false })])),
     may(needs.role, needs.scope) && h("div", { class: "does" },
       action({ label: scope ? "Revoke" : "Log out", name: scope ? `Revoke ${name} of ${scopeName(scope)}` : `Log out ${name}`, ...needs, act: () => revoke(token).then(refresh) }),
       !scope && action({ label: "Revoke all", name: `Revoke all of ${name}`, ...needs, act: () => revokeAll(token).then(refresh) })));
@@ -56,23 +77,30 @@ function row(token, refresh) {
 async function create(refresh) {
   const name = nameField();
   const scope = scopeField("admin");
-  const offered = Object.entries(roles).filter(([role]) => role !== "proxy" || may("admin", "*"));
+  const offered = Object.entries(roles).filter(([role]) => !["proxy", "worker"].includes(role) || may("admin", "*"));
   const buttons = offered.map(([value]) => h("input", { type: "radio", name: "role", value, checked: value === "read" }));
   const life = h("select", null, [7, 30, 90, 365].map((days) => h("option", { value: `${days}d`, selected: days === 90 }, plural(days, "day"))));
-  const created = /** @type {Token | undefined} */ (await ask("New token", h("div", { class: "access-form" }, labelled("Name", name), scope.node,
-    h("fieldset", null, h("legend", null, "Role"), offered.map(([role, what], i) => choice(buttons[i], h("span", null, h("b", null, role), " ", h("span", { class: "soft" }, what))))),
-    labelled("Valid for", life)), {
+  const chosen = () => buttons.find((one) => one.checked)?.value;
+  const tags = h("input", { placeholder: "site=berlin", autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
+  const forWorkers = h("div", { class: "access-form", hidden: true }, labelled("Tags", tags), h("p", { class: "soft" }, "Its workers get only the jobs that name one of these."));
+  const answer = /** @type {{data: Token, headers: Headers} | undefined} */ (await ask("New token", h("div", { class: "access-form" }, labelled("Name", name), scope.node,
+    h("fieldset", { onchange: () => { forWorkers.hidden = chosen() !== "worker"; } }, h("legend", null, "Role"), offered.map(([role, what], i) => choice(buttons[i], h("span", null, h("b", null, role), " ", h("span", { class: "soft" }, what))))),
+    forWorkers, labelled("Valid for", life)), {
     does: "Create",
-    act: () => post("v1/tokens", { name: name.value.trim(), scope: scope.select.value, role: buttons.find((one) => one.checked)?.value, expires: life.value }),
+    act: async () => request("POST", "v1/tokens", {
+      body: { name: name.value.trim(), scope: scope.select.value, role: chosen(), expires: life.value, tags: forWorkers.hidden ? undefined : parseTags(tags.value) },
+    }),
   }));
-  if (created) await Promise.all([refresh(), reveal(created)]);
+  if (answer) await Promise.all([refresh(), reveal(answer.data, warnings(answer.headers))]);
 }
 
 /**
  * reveal shows a new token, and how it is used.
  * @param {Token} created
+ * @param {string[]} warned
  */
-function reveal({ name, role, token = "" }) {
+function reveal({ name, role, tags, token = "" }, warned) {
+  const here = address("").replace(/\/$/, "");
   /** @param {string} label @param {string} text */
   const line = (label, text) => h("div", { class: "line" }, h("code", { class: "command" }, text),
     h("button", { type: "button", "aria-label": label, onclick: (/** @type {any} */ { currentTarget }) => copy(text).then(() => { currentTarget.textContent = "Copied"; }, (error) => toast(error.message, "bad")) }, "Copy"));
@@ -80,15 +108,19 @@ function reveal({ name, role, token = "" }) {
     h("h2", null, `The token ${name}`),
     h("div", { class: "text access-form" }, h("p", null, "Copy it now. The cluster keeps only its hash, and cannot show it again."), line("Copy the token", token),
       role === "ping" ? [h("p", null, "A job elsewhere reports a success with:"), line("Copy the command", `curl -fsS --retry 5 ${address(`ping/${token}/JOB`)}`)]
-        : role !== "proxy" && [h("p", null, "For the command line:"), line("Copy the command", `export ORRERY_ADDR=${address("").replace(/\/$/, "")} ORRERY_TOKEN=${token}`)]),
+        : role === "worker" ? [h("p", null, "On each worker, save it as /etc/orrery/token, put this in orrery.yml, and start the agent:"),
+          line("Copy the configuration", `connect: ${here.startsWith("https:") ? here : "https://ADDRESS-OF-THE-API"}\nconnect-token-file: /etc/orrery/token`),
+          h("p", null, `They get only the jobs that name ${tagWords(tags).join(" or ")}.`), mistakes(warned, "odd")]
+        : role !== "proxy" && [h("p", null, "For the command line:"), line("Copy the command", `export ORRERY_ADDR=${here} ORRERY_TOKEN=${token}`)]),
     h("footer", null, h("button", { type: "button", class: "primary", onclick: () => close() }, "Done")),
   ], "precious");
 }
 
 /** @param {Token} token */
-async function revoke({ id, name, scope, role }) {
+async function revoke({ id, name, scope, role, workers }) {
   const own = me.way === "token" && me.name === `${scope}/${name}`;
   const text = !scope ? "This login ends. They can log in again while the identity provider lets them."
+    : role === "worker" ? ["It admits no more workers. ", workers && `These stay, and keep getting jobs until they are removed on the Cluster page: ${someOf(workers)}. `, "This cannot be undone."]
     : [role === "ping" ? "Jobs that ping with it will be reported as missed." : "Whatever uses it loses access at once.", own && " You are logged in with it.", " This cannot be undone."];
   if (!(await confirm(scope ? `Revoke ${name}?` : `Log out ${name}?`, text, scope ? "Revoke" : "Log out", { danger: true }))) return;
   await request("DELETE", pathOf("token", id));
@@ -99,5 +131,5 @@ async function revoke({ id, name, scope, role }) {
 async function revokeAll({ name, person = name }) {
   if (!(await confirm(`Revoke all of ${name}?`, "All their logins end, and every token that they have created stops working. This cannot be undone.", "Revoke all", { danger: true }))) return;
   const { data } = await request("DELETE", "v1/tokens", { query: { by: person } });
-  toast(`Revoked ${plural(data.ids.length, "token or login", "tokens and logins")}.`);
+  toast([`Revoked ${plural(data.ids.length, "token or login", "tokens and logins")}.`, data.workers && ` Their remote workers stay: ${someOf(data.workers)}.`], "good", { stays: Boolean(data.workers) });
 }

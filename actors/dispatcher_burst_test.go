@@ -1,0 +1,182 @@
+package actors
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// putDue writes n jobs like the given one, which are next due at an instant.
+func (k *dispatcherHarness) putDue(n int, name string, job orrery.Job, at time.Time) {
+	k.t.Helper()
+	for i := range n {
+		job.Name, job.Schedule = fmt.Sprint(name, i), "* * * * * *"
+		put := &orrerypb.PutJob{Job: wire.FromJob(job), Base: &orrerypb.JobBase{}, NextNs: wire.Nanos(at)}
+		if a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: put}}); a.GetCode() != "" {
+			k.t.Fatal(a)
+		}
+	}
+	k.settle()
+}
+
+// delete deletes a job, after its due times that have passed were decided as given.
+func (k *dispatcherHarness) delete(name string, settle *orrerypb.Decision) {
+	k.t.Helper()
+	def, _ := k.state.InForce(name)
+	deletion := &orrerypb.DeleteJob{Name: name, Base: def.Base(), Settle: settle}
+	if a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_DeleteJob{DeleteJob: deletion}}); a.GetCode() != "" {
+		k.t.Fatal(a)
+	}
+}
+
+func callOf(url string) orrery.Job {
+	return orrery.Job{Executor: orrery.ExecutorHTTP, ExecutorConfig: map[string]string{"url": url}}
+}
+
+// dueAt returns what the Scheduler decides at an instant.
+func (k *dispatcherHarness) dueAt(at time.Time) FireDue {
+	s := &Scheduler{env: k.fakeEnv, clock: leaderClock{}}
+	fire := FireDue{Ref: 1, Term: k.term, At: at}
+	for _, due := range k.state.DueAt(at, 0, maxDue) {
+		decision := orrery.Decide(due.Schedule, due.Job.MisfirePolicy(k.state.Config()), at, at)
+		fire.Items = append(fire.Items, s.dueItem(due, due.Schedule, decision, k.state.Config()))
+	}
+	return fire
+}
+
+// harnessBeforeBurst returns members that prepare calls, and a whole second that is one to two seconds away.
+func harnessBeforeBurst(t *testing.T, members ...string) (*dispatcherHarness, time.Time) {
+	k := harnessWithSessions(t, orrery.Job{}, members...)
+	for _, name := range members {
+		k.d.members[name].preparesCalls, k.d.members[name].denseCalls = true, true
+	}
+	return k, k.wall.Add(2 * time.Second).Truncate(time.Second)
+}
+
+// expected returns how many calls a member was told to expect, by server.
+func (k *dispatcherHarness) expected(member string) map[string]int {
+	counts := map[string]int{}
+	for _, m := range heardBy[*orrerypb.ExpectCalls](k, member) {
+		for _, calls := range m.GetCalls() {
+			counts[calls.GetOptions()["url"]] += int(calls.GetCount())
+		}
+	}
+	return counts
+}
+
+func (k *dispatcherHarness) passUntil(at time.Time) {
+	k.pass(at.Sub(k.wall))
+	k.settle()
+}
+
+func TestMembersGetTheCallsThatWereForecast(t *testing.T) {
+	k, at := harnessBeforeBurst(t, "m1", "m2")
+	k.putDue(burstPage, "a", callOf("https://user:password@a.example/path?{{secret \"key\"}}"), at)
+	k.putDue(41, "b", callOf("http://b.example:8080"), at)
+	k.forget()
+	k.give(BurstAhead{Term: k.term, At: at})
+	k.passUntil(at.Add(-burstLead - 1))
+	if got := k.expected("m1"); len(got) > 0 {
+		t.Fatalf("too early, m1 expects %v", got)
+	}
+	k.passUntil(at.Add(-burstLead))
+	if len(k.decided) > 0 || len(k.runs("m1")) > 0 {
+		t.Fatalf("before the due time: decided %v, sent %v", k.decided, k.runs("m1"))
+	}
+	k.passUntil(at)
+	k.give(k.dueAt(at))
+	k.settle()
+	total := 0
+	for _, member := range []string{"m1", "m2"} {
+		got := map[string]int{}
+		for _, run := range k.runs(member) {
+			got[map[byte]string{'a': "https://a.example", 'b': "http://b.example:8080"}[run.GetJob()[0]]]++
+			total++
+		}
+		if fmt.Sprint(got) != fmt.Sprint(k.expected(member)) {
+			t.Errorf("%s got %v, and expected %v", member, got, k.expected(member))
+		}
+	}
+	if total != burstPage+41 {
+		t.Errorf("%d calls were sent", total)
+	}
+}
+
+func TestAForecastLeavesOutWhatCannotConnect(t *testing.T) {
+	k, at := harnessBeforeBurst(t, "m1", "old")
+	k.d.members["old"].preparesCalls = false
+	elsewhere := callOf("http://elsewhere.example")
+	elsewhere.Tags = map[string]string{"site": "none"}
+	k.putDue(2, "call", callOf("http://a.example"), at)
+	k.putDue(2, "secret", callOf(`http://{{secret "host"}}/`), at)
+	k.putDue(2, "later", callOf("http://later.example"), at.Add(time.Second))
+	k.putDue(2, "elsewhere", elsewhere, at)
+	k.putDue(2, "command", orrery.Job{Executor: orrery.ExecutorShell}, at)
+	k.give(BurstAhead{Term: k.term, At: at})
+	k.passUntil(at.Add(-burstLead))
+	if got := fmt.Sprint(k.expected("m1"), k.expected("old")); got != "map[http://a.example:1] map[]" {
+		t.Errorf("they expect %s", got)
+	}
+}
+
+func TestAnEditAfterTheForecastWins(t *testing.T) {
+	k, at := harnessBeforeBurst(t, "m1")
+	k.putDue(2, "call", callOf("http://a.example"), at)
+	k.give(BurstAhead{Term: k.term, At: at})
+	k.passUntil(at.Add(-burstLead))
+	fire := k.dueAt(at)
+	k.passUntil(at.Add(-time.Millisecond))
+	k.delete("call0", nil)
+	k.passUntil(at)
+	k.give(fire)
+	k.settle()
+	if run := k.theRun("m1"); run.GetJob() != "call1" || k.expected("m1")["http://a.example"] != 2 {
+		t.Errorf("it ran %s, and expected %v", run.GetJob(), k.expected("m1"))
+	}
+}
+
+func TestTheSchedulerAnnouncesEachBurstOnce(t *testing.T) {
+	k, at := harnessBeforeBurst(t)
+	read := func() DueRead { return (&Store{state: k.state}).readDue(ReadDue{Now: k.wall, Limit: maxDue}) }
+	k.putDue(1, "sooner", callOf("http://a.example"), at.Add(-time.Millisecond))
+	k.putDue(store.MinBurst-1, "call", callOf("http://a.example"), at)
+	if burst := read().NextBurst; !burst.IsZero() {
+		t.Fatalf("too few jobs are a burst at %v", burst)
+	}
+	k.putDue(1, "last", callOf("http://a.example"), at)
+
+	env := newTestScheduler()
+	var announced []BurstAhead
+	for ref := asked[ReadDue](t, env).Ref; ref < 8; {
+		due := read()
+		due.Ref = ref
+		env.give(due, Happened{})
+		sent := env.taken()
+		announced, ref = append(announced, ofType[BurstAhead](sent)...), ofType[ReadDue](sent)[0].Ref
+	}
+	if len(announced) != 1 || !announced[0].At.Equal(at) {
+		t.Errorf("it announced %v, want %v", announced, at)
+	}
+}
+
+func TestAMemberExpectsOnlyCallsThatItWouldAccept(t *testing.T) {
+	b := newExecutorHarness(t)
+	b.start(ExecutorBoot{Executors: []string{"http"}, Tags: map[string]string{"team": "shop"}})
+	b.lead(benchTerm)
+	b.takenEvents()
+	calls := []*orrerypb.ExpectedCalls{
+		{Executor: "http", Count: 1, Confinement: &orrerypb.Confinement{Scope: "shop", Members: map[string]string{"team": "shop"}}},
+		{Executor: "http", Count: 2, Confinement: &orrerypb.Confinement{Scope: "bank", Members: map[string]string{"team": "bank"}}},
+		{Executor: "grpc", Count: 3},
+	}
+	b.give(&orrerypb.ExpectCalls{Term: benchTerm - 1, Session: benchSession, Calls: calls}, &orrerypb.ExpectCalls{Term: benchTerm, Session: benchSession, InNs: 5, Calls: calls})
+	events := b.takenEvents()
+	if len(events) != 1 || events[0].(CallsExpected).In != 5 || fmt.Sprint(events[0].(CallsExpected).Calls) != fmt.Sprint(calls[:1]) {
+		t.Errorf("it emitted %v", events)
+	}
+}

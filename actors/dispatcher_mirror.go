@@ -1,0 +1,256 @@
+package actors
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// The Dispatcher mirrors the open attempts of the state: it reads them once at takeover, and then follows the events.
+
+// pageSize is how many executions one query requests: some milliseconds of the Store's time.
+const pageSize = 512
+
+func (d *Dispatcher) readOpen(after orrery.ExecutionID) {
+	d.openRef = d.query(func(ref uint64) any {
+		return ReadOpen{ReplyTo: DispatcherName, Ref: ref, After: after, Limit: pageSize, Lined: d.lines.reading}
+	})
+}
+
+// openRead mirrors a page of executions. The first pages have the attempts that were assigned
+// before this leadership, and later pages the executions that wait for resources.
+func (d *Dispatcher) openRead(m OpenRead) {
+	d.openRef = 0
+	for _, je := range m.Executions {
+		d.mirror(je)
+		d.mirrorTurns(je)
+		d.lineRead(orrery.ExecutionID(je.Execution.GetId()), je)
+	}
+	if len(m.Executions) == pageSize {
+		d.readOpen(orrery.ExecutionID(m.Executions[pageSize-1].Execution.GetId()))
+		return
+	}
+	if d.lines.mustRead {
+		d.lines.mustRead, d.lines.reading = false, true
+		d.readOpen(0)
+		return
+	}
+	d.mirrored = true
+	for _, m := range d.membersByName() {
+		if m.unreconciled {
+			d.reconcile(m)
+		}
+	}
+	d.advance()
+}
+
+// mirror adds the running slots of an execution in the state.
+func (d *Dispatcher) mirror(je store.JobExecution) {
+	x := je.Execution
+	for i, slot := range je.Slots() {
+		if orrery.State(slot.GetState()) != orrery.StateRunning || x.GetElsewhere() {
+			continue
+		}
+		id := orrery.AttemptID{Execution: orrery.ExecutionID(x.GetId()), Slot: i, N: int(slot.GetN())}
+		a := d.assigned(id, orrery.Fence(slot.GetFence()), slot.GetMember(), slot.GetIncarnation())
+		if a.job != nil {
+			continue
+		}
+		if all := slot.GetAttempts(); len(all) > 0 {
+			a.admission = all[len(all)-1].GetAdmission()
+		}
+		a.execution, a.record, a.job, a.item = x, je.Record, &je.Definition.Job, slot.GetItem()
+		if slot.GetOrphaned() {
+			a.markedOrphan, a.leaseEnd = true, d.member(a.member).deadline
+		}
+		d.setOrphan(a, a.orphan || a.markedOrphan)
+		a.restartable = restartable(*a.job, a.id.N)
+		d.running[orrery.UID(x.GetUid())]++
+		if reason := x.GetCancelling(); reason != "" {
+			a.cancelling = orrery.Reason(reason)
+		}
+		d.followEdits(a)
+		d.advanceAttempt(a)
+	}
+}
+
+// assigned records an attempt, once.
+func (d *Dispatcher) assigned(id orrery.AttemptID, fence orrery.Fence, to string, incarnation uint64) *attempt {
+	if a := d.attempts[fence]; a != nil {
+		return a
+	}
+	a := &attempt{id: id, fence: fence, member: to, incarnation: incarnation}
+	d.attempts[fence] = a
+	d.executions[id.Execution] = append(d.executions[id.Execution], a)
+	d.highestFence = max(d.highestFence, fence)
+	m := d.member(to)
+	m.attempts[fence] = a
+	d.setCost(a, processCost)
+	m.enqueue(fence)
+	return a
+}
+
+// enqueue adds an attempt to those that are sent when the member has capacity.
+func (m *member) enqueue(fence orrery.Fence) {
+	if i, found := slices.BinarySearch(m.unsent, fence); !found {
+		m.unsent = slices.Insert(m.unsent, i, fence)
+	}
+}
+
+// setCost sets the capacity that an attempt uses on its member.
+func (d *Dispatcher) setCost(a *attempt, cost int) {
+	m := d.member(a.member)
+	cost = m.charge(cost)
+	m.load += cost - a.cost
+	if a.sent || a.held {
+		m.busy += cost - a.cost
+	}
+	a.cost = cost
+}
+
+// drop forgets an attempt that has ended in the state, and frees its capacity.
+func (d *Dispatcher) drop(fence orrery.Fence) {
+	a := d.attempts[fence]
+	if a == nil {
+		return
+	}
+	delete(d.attempts, fence)
+	d.endOffer(a)
+	if a.execution != nil {
+		d.forgetRunning(orrery.UID(a.execution.GetUid()))
+	}
+	siblings := slices.DeleteFunc(d.executions[a.id.Execution], func(s *attempt) bool { return s == a })
+	if d.executions[a.id.Execution] = siblings; len(siblings) == 0 {
+		delete(d.executions, a.id.Execution)
+	}
+	m := d.member(a.member)
+	delete(m.attempts, fence)
+	d.setCost(a, 0)
+	d.runNext(m)
+	d.capacityFreed = true
+}
+
+func (d *Dispatcher) forgetRunning(uid orrery.UID) {
+	if d.running[uid]--; d.running[uid] == 0 {
+		delete(d.running, uid)
+	}
+}
+
+// happened follows the state's events about attempts and waiting executions.
+func (d *Dispatcher) happened(events []*orrerypb.Event) {
+	for _, e := range events {
+		id, fence := wire.ToAttempt(e.GetAttempt())
+		execution := orrery.ExecutionID(e.GetExecution())
+		switch e.GetKind() {
+		case store.EventAttemptAssigned:
+			if e.GetIncarnation() == 0 {
+				break // it runs elsewhere
+			}
+			a := d.assigned(id, fence, e.GetMember(), e.GetIncarnation())
+			a.admission = e.GetAdmission()
+			if a.assignedHere, a.alone = true, d.tookTurn(id); a.job == nil && e.GetCall() { // or a burst would seem to fill its members
+				d.setCost(a, callCost)
+			}
+			d.endDoubt(e.GetAtNs())
+			d.awaitOffer(a)
+			d.unplaced.forget(execution)
+			d.readSlot(id.Execution, id.Slot)
+		case store.EventSlotDue:
+			d.slotDue(execution, id.Slot)
+		case store.EventSlotsHeld, store.EventSlotsStopped:
+			d.rereadTurns(execution)
+		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
+			if a := d.attempts[fence]; a != nil && a.job != nil && len(a.job.Uses) > 0 && e.GetOutcome() != uint32(orrery.OutcomeSucceeded) && d.env.Knob(KnobHoldInBackoff) {
+				d.lines.leaked = append(d.lines.leaked, a.job.Uses)
+			}
+			d.drop(fence)
+			if e.GetKind() != store.EventAttemptWithdrawn {
+				if first, end := d.retriesOf(execution); first < end { // they may be all that is left of it
+					d.toRead[execution] = true
+				}
+			} else if id.N > 1 { // its back-off has elapsed before, and the Scheduler is slow to repeat itself
+				d.backoffElapsed(BackoffElapsed{Execution: execution, Slot: id.Slot, N: id.N - 1})
+			}
+			if e.GetKind() == store.EventAttemptLost && d.env.Knob(KnobKeepLostSlot) {
+				d.member(e.GetMember()).load += processCost
+			}
+		case store.EventCancelling:
+			d.cancelling(execution, orrery.Reason(e.GetReason()))
+		case store.EventExecutionReady:
+			if d.awaitMember(execution); e.GetCall() && !e.GetLined() {
+				d.unplaced.calls[execution] = true
+			}
+			d.forgetRetries(execution) // of slots that were withdrawn
+			if e.GetLined() {
+				d.toRead[execution] = true
+			} else {
+				d.sweep(store.TurnOf(e.GetRank(), execution))
+			}
+		case store.EventExecutionClosed, store.EventSkipped, store.EventLeftLine, store.EventHeld:
+			d.unplaced.forget(execution)
+			d.forgetRetries(execution)
+			d.leaveLine(execution)
+		case store.EventFileSeen:
+			d.fileSeen(execution, store.TurnOf(e.GetRank(), execution))
+		case store.EventWatchesChanged:
+			d.watches.stale = true
+		case store.EventJobPut:
+			d.jobEdited(e.GetJob(), orrery.UID(e.GetUid()))
+		case store.EventVersionRaised:
+			d.version = uint32(e.GetVersion())
+		case store.EventConfigSet:
+			d.configSet()
+		}
+	}
+}
+
+// readSlot has an execution read with one of its slots. The first always comes with it.
+func (d *Dispatcher) readSlot(id orrery.ExecutionID, slot int) {
+	if d.toRead[id] = true; slot > 0 {
+		d.slotsToRead[id] = append(d.slotsToRead[id], slot)
+	}
+}
+
+// readWanted requests the executions of newly assigned attempts and of strays.
+func (d *Dispatcher) readWanted() {
+	if d.readRef != 0 || len(d.toRead) == 0 {
+		return
+	}
+	ids := slices.Sorted(maps.Keys(d.toRead))
+	ids = ids[:min(len(ids), pageSize)]
+	var slots map[orrery.ExecutionID][]int
+	for _, id := range ids {
+		if delete(d.toRead, id); d.slotsToRead[id] != nil {
+			if slots == nil {
+				slots = map[orrery.ExecutionID][]int{}
+			}
+			slots[id] = d.slotsToRead[id]
+			delete(d.slotsToRead, id)
+		}
+	}
+	d.reading = ids
+	d.readRef = d.query(func(ref uint64) any { return ReadExecutions{ReplyTo: DispatcherName, Ref: ref, IDs: ids, Slots: slots} })
+}
+
+func (d *Dispatcher) executionsRead(m ExecutionsRead) {
+	ids := d.reading
+	d.readRef, d.reading = 0, nil
+	read := make(map[orrery.ExecutionID]store.JobExecution, len(m.Executions))
+	for _, je := range m.Executions {
+		read[orrery.ExecutionID(je.Execution.GetId())] = je
+	}
+	for _, id := range ids {
+		je := read[id]
+		d.resolveStrays(id, je)
+		d.retryRead(id, je)
+		d.lineRead(id, je)
+		d.unplacedRead(id, je)
+		if je.Execution != nil {
+			d.mirror(je)
+		}
+	}
+}

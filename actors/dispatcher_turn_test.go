@@ -1,0 +1,221 @@
+package actors
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// sentRun is an attempt, and the member that it was sent to.
+type sentRun struct {
+	*orrerypb.RunAttempt
+	member string
+}
+
+// newRuns returns the attempts that were sent since the last call, and reports them as started.
+func (k *dispatcherHarness) newRuns() (runs []sentRun) {
+	for _, m := range k.roster {
+		for _, r := range k.runs(m.Name) {
+			runs = append(runs, sentRun{r, m.Name})
+		}
+	}
+	k.said = slices.DeleteFunc(k.said, func(s sentMessage) bool { _, is := s.Msg.(*orrerypb.RunAttempt); return is })
+	slices.SortFunc(runs, func(a, b sentRun) int { return int(a.Attempt.Fence) - int(b.Attempt.Fence) })
+	for _, r := range runs {
+		k.starts(r.member, r.RunAttempt)
+	}
+	return runs
+}
+
+func (k *dispatcherHarness) succeeds(r sentRun) {
+	k.finishes(r.member, r.RunAttempt, orrery.Result{Succeeded: true})
+}
+
+// wantSent checks the new attempts, each as "job index/total values".
+func (k *dispatcherHarness) wantSent(want ...string) []sentRun {
+	k.t.Helper()
+	var got []string
+	runs := k.newRuns()
+	for _, r := range runs {
+		text := fmt.Sprintf("%s %d/%d", r.Job, r.Index, r.Total)
+		if values := r.Params.GetPlain(); len(values) > 0 {
+			text += fmt.Sprint(" ", values)
+		}
+		got = append(got, text)
+	}
+	if !slices.Equal(got, want) {
+		k.t.Fatalf("sent %q, want %q", got, want)
+	}
+	return runs
+}
+
+func TestItemsTakeTurnsWithTheirValues(t *testing.T) {
+	k := resourceHarness(t, nil, "m1", "m2")
+	job := orrery.Job{Each: orrery.Each{Name: "c", List: []string{`{"id":1}`, `{"id":2}`, `{"id":3}`}}, Parallel: orrery.Parallel{N: 2}}
+	k.put(job.WithParams(orrery.Params{"id": {From: "c.id"}}))
+	id := k.trigger()
+	runs := k.wantSent(`job 0/3 map[c:{"id":1} id:1]`, `job 1/3 map[c:{"id":2} id:2]`)
+	if runs[0].member == runs[1].member {
+		t.Errorf("both items run on %s", runs[0].member)
+	}
+	k.succeeds(runs[1])
+	k.succeeds(k.wantSent(`job 2/3 map[c:{"id":3} id:3]`)[0])
+	k.succeeds(runs[0])
+	if x := k.execution(id); orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded || len(k.d.retries) > 0 {
+		t.Errorf("the execution is %v, and %d slots wait", x, len(k.d.retries))
+	}
+}
+
+func TestItemsGiveWayToOtherRuns(t *testing.T) {
+	for priority, next := range map[int]string{0: "other 0/1", -1: "job 2/9"} {
+		k := resourceHarness(t, nil, "m1")
+		k.put(orrery.Job{Each: orrery.Each{Shards: 9}})
+		k.put(orrery.Job{Name: "other", Priority: priority})
+		k.trigger()
+		runs := k.wantSent("job 0/9", "job 1/9")
+		k.triggerJob("other")
+		k.succeeds(runs[0])
+		k.wantSent(next)
+	}
+}
+
+func TestOneItemRunsHoweverManyRunsWait(t *testing.T) {
+	k := resourceHarness(t, nil, "m1")
+	k.put(orrery.Job{Each: orrery.Each{Shards: 9}})
+	k.put(orrery.Job{Name: "other"})
+	k.trigger()
+	runs := k.wantSent("job 0/9", "job 1/9")
+	k.triggerJob("other")
+	k.triggerJob("other")
+	k.succeeds(runs[0])
+	k.succeeds(runs[1])
+	k.wantSent("other 0/1", "job 2/9")
+}
+
+func TestItemsAreNotKeptBackByARunWithoutMembers(t *testing.T) {
+	k := resourceHarness(t, nil, "m1")
+	k.put(orrery.Job{Each: orrery.Each{Shards: 3}})
+	k.put(orrery.Job{Name: "nowhere", Tags: map[string]string{"role": "none"}})
+	k.triggerJob("nowhere")
+	k.trigger()
+	k.wantSent("job 0/3", "job 1/3")
+}
+
+func TestEachItemUsesItsOwnResources(t *testing.T) {
+	k := resourceHarness(t, amounts{"db": 2}, "m1", "m2")
+	k.put(orrery.Job{Each: orrery.Each{Shards: 4}, Uses: amounts{"db": 1}})
+	k.trigger()
+	k.succeeds(k.wantSent("job 0/4", "job 1/4")[1])
+	k.wantSent("job 2/4")
+	for _, c := range k.decided {
+		for _, item := range c.GetAssign().GetItems() {
+			if item.Slots[0].Slot == 3 {
+				t.Errorf("proposed %v, for which nothing is free", item)
+			}
+		}
+	}
+}
+
+func TestANewLeaderPlacesTheItemsThatAreDue(t *testing.T) {
+	k := resourceHarness(t, nil, "m1")
+	k.put(orrery.Job{Each: orrery.Each{Shards: 2}, Parallel: orrery.Parallel{N: 1}})
+	k.trigger()
+	first := k.wantSent("job 0/2")[0]
+	k.give(LeadershipLost{k.term})
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{
+		{Attempt: first.Attempt, Result: &orrerypb.Result{Succeeded: true}},
+	}}}})
+	k.depose()
+	k.open("m1")
+	k.wantSent("job 1/2")
+}
+
+func TestAnItemWhoseAssignFailedIsPlacedAgain(t *testing.T) {
+	k := resourceHarness(t, nil, "m1")
+	k.put(orrery.Job{Each: orrery.Each{Shards: 2}, Parallel: orrery.Parallel{N: 1}})
+	id := k.trigger()
+	k.wantSent("job 0/2")
+	k.fate = FateRefused
+	first := k.execution(id).Slots[0]
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{
+		{Attempt: &orrerypb.AttemptRef{Execution: uint64(id), N: 1, Fence: first.Fence}, Result: &orrerypb.Result{Succeeded: true}},
+	}}}})
+	k.settle()
+	k.wantSent()
+	k.fate = FateApplied
+	k.passing(k.d.config.HeartbeatEvery, "m1")
+	k.wantSent("job 1/2")
+}
+
+func TestAnOlderMemberGetsNoItems(t *testing.T) {
+	k := resourceHarness(t, nil, "m1", "m2")
+	older := k.heartbeat("m1")
+	older.KnowsItems = false
+	k.give(older)
+	k.put(orrery.Job{Each: orrery.Each{Shards: 4}})
+	k.trigger()
+	for _, r := range k.wantSent("job 0/4", "job 1/4") {
+		if r.member != "m2" {
+			t.Errorf("item %d runs on %s", r.Index, r.member)
+		}
+	}
+}
+
+func TestARollPassesOverAnAbsentMember(t *testing.T) {
+	k := resourceHarness(t, nil, "m1", "m2", "m3")
+	k.put(orrery.Job{Targets: orrery.TargetsAll, Parallel: orrery.Parallel{N: 1}})
+	id := k.trigger()
+	first := k.wantSent("job 0/3")[0]
+	k.passing(10*time.Second, "m1", "m3")
+	k.succeeds(first)
+	k.passing(k.d.config.MisfireAfter-time.Second, "m1", "m3")
+	k.wantSent()
+	k.passing(3*time.Second, "m1", "m3")
+	k.succeeds(k.wantSent("job 2/3")[0])
+	if x := k.execution(id); orrery.Outcome(x.Outcome) != orrery.OutcomeLost || x.Reason != string(orrery.ReasonUnplaced) {
+		t.Errorf("the execution is %v", x)
+	}
+}
+
+// Allocations count all that is decoded, copied, encoded and emitted, in the state and in the Dispatcher.
+func TestTheCostOfARunIsLinearInItsItems(t *testing.T) {
+	jobs := map[string]orrery.Job{
+		"all at once": {},
+		"in turns":    {Parallel: orrery.Parallel{N: 3}},
+		"in a line":   {Uses: amounts{"db": 1}},
+	}
+	for name, job := range jobs {
+		cost := func(items int) float64 {
+			k := resourceHarness(t, amounts{"db": 3}, "m1", "m2")
+			job.Each = orrery.Each{Shards: items}
+			k.put(job)
+			return testing.AllocsPerRun(1, func() {
+				id, ended := k.trigger(), 0
+				for runs := k.newRuns(); len(runs) > 0; runs = k.newRuns() {
+					for _, r := range runs {
+						k.give(&orrerypb.AttemptDone{Member: r.member, Attempt: r.Attempt, Result: &orrerypb.Result{Succeeded: true}})
+						k.settle()
+						ended++
+					}
+					k.beat("m1")
+					k.beat("m2")
+					k.pass(finishEvery)
+					k.settle()
+					k.said = slices.DeleteFunc(k.said, func(s sentMessage) bool { _, is := s.Msg.(*orrerypb.RunAttempt); return !is })
+				}
+				if x := k.execution(id); ended != items || int(x.Progress.Succeeded) != items {
+					t.Fatalf("%s: %d of %d items ran: %v", name, ended, items, x.Progress)
+				}
+			})
+		}
+		if few, many := cost(100), cost(1000); many > 14*few {
+			t.Errorf("%s: 100 items take %.0f allocations, 1000 take %.0f", name, few, many)
+		} else {
+			t.Logf("%s: %.0f and %.0f allocations", name, few, many)
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package actors
+
+import (
+	"maps"
+	"slices"
+
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Remote workers take no part in gossip. A server's Roster learns from the state which exist, and from the host which
+// have a link to this server.
+//
+//	failed ◀──LinkChanged──▶ alive        either ──removed──▶ left
+
+// WorkersChanged has the records of remote workers that were admitted or removed. The Store sends it to the Roster, and
+// then emits it for the host. The records must not be modified.
+type WorkersChanged struct {
+	Workers []*orrerypb.WorkerRecord
+	All     bool // there are no others
+}
+
+// LinkChanged is sent by a server's host to the Roster, in order, when the link of a remote worker opens or closes, or
+// its tags change. The host reports no end of a link that it has replaced.
+type LinkChanged struct {
+	Link Link
+	Up   bool
+	Tags map[string]string // the worker's own; must not be modified
+}
+
+func (r *Roster) workersChanged(m WorkersChanged) {
+	listed := make(map[string]bool, len(m.Workers))
+	for _, record := range m.Workers {
+		w := r.workers[record.GetName()]
+		if w.Remote.Admission != record.GetAdmission() {
+			remote := wire.ToRemote(record)
+			w = Member{Name: record.GetName(), Status: MemberFailed, Tags: remote.WithTags(nil), Remote: remote}
+		}
+		if listed[w.Name] = true; record.GetRemovedNs() != 0 {
+			w.Status = MemberLeft
+		}
+		r.setWorker(w)
+	}
+	if !m.All {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.workers)) {
+		if w := r.workers[name]; !listed[name] {
+			w.Status = MemberLeft
+			r.setWorker(w)
+			delete(r.workers, name)
+		}
+	}
+}
+
+func (r *Roster) linkChanged(m LinkChanged) {
+	w, known := r.workers[m.Link.Worker]
+	if !known || w.Status == MemberLeft || w.Remote.Admission != m.Link.Admission || m.Link.Incarnation < w.Incarnation {
+		return
+	}
+	if w.Incarnation, w.Status = m.Link.Incarnation, MemberFailed; m.Up {
+		w.Status, w.Tags = MemberAlive, w.Remote.WithTags(m.Tags)
+	}
+	r.setWorker(w)
+}
+
+func (r *Roster) setWorker(w Member) {
+	before := r.holder(w.Name)
+	r.workers[w.Name] = w
+	if now := r.holder(w.Name); !sameMember(before, now) {
+		r.publish(now)
+	}
+}
+
+// holder returns who has a name. A member of the gossip comes first until it has left, so that no worker can keep a
+// server out.
+func (r *Roster) holder(name string) Member {
+	m, gossips := r.members[name]
+	if w, remote := r.workers[name]; remote && (!gossips || m.Status == MemberLeft) {
+		return w
+	}
+	return m
+}

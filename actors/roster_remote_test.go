@@ -1,0 +1,50 @@
+package actors
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+func TestRosterFollowsARemoteWorker(t *testing.T) {
+	record := func(admission uint64, removed int64) WorkersChanged {
+		return WorkersChanged{Workers: []*orrerypb.WorkerRecord{{Name: "w1", Admission: admission, Tags: inBerlin, RemovedNs: removed}}}
+	}
+	own := map[string]string{"SITE ": "munich", "server": "true", "gpu": "yes"}
+	is := func(status MemberStatus, admission uint64, tags string) string {
+		return fmt.Sprint(status, admission, " map[", tags, "]")
+	}
+	env := newTestRoster(true)
+	for i, step := range []struct {
+		msg  any
+		want string // "": nothing is published
+	}{
+		{LinkChanged{Link{"w1", 1, 9}, true, nil}, ""},
+		{record(1, 0), is(MemberFailed, 1, "site:berlin")},
+		{LinkChanged{Link{"w1", 1, 9}, true, own}, is(MemberAlive, 1, "gpu:yes site:berlin")},
+		{record(1, 0), ""},
+		{LinkChanged{Link{"w1", 1, 8}, false, nil}, ""},
+		{record(1, 1), is(MemberLeft, 1, "gpu:yes site:berlin")},
+		{LinkChanged{Link{"w1", 1, 10}, true, nil}, ""},
+		{record(2, 0), is(MemberFailed, 2, "site:berlin")},
+		{LinkChanged{Link{"w1", 1, 11}, true, nil}, ""},
+		{LinkChanged{Link{"w1", 2, 1}, true, nil}, is(MemberAlive, 2, "site:berlin")},
+		{MemberChanged{Member{Name: "w1", Incarnation: 1}}, is(MemberAlive, 0, "")},
+		{LinkChanged{Link{"w1", 2, 1}, false, nil}, ""},
+		{MemberChanged{Member{Name: "w1", Incarnation: 1, Status: MemberLeft}}, is(MemberFailed, 2, "site:berlin")},
+	} {
+		env.give(step.msg)
+		got := ""
+		for _, c := range ofType[MemberChanged](env.taken()) {
+			got = fmt.Sprint(c.Member.Status, c.Member.Remote.Admission, " ", c.Member.Tags)
+		}
+		if got != step.want {
+			t.Errorf("step %d publishes %q, want %q", i, got, step.want)
+		}
+	}
+	env.give(WorkersChanged{All: true})
+	if all := roster(env); len(all) != 2 || all[1].Status != MemberLeft {
+		t.Errorf("after a snapshot without it: %v", all)
+	}
+}

@@ -1,0 +1,60 @@
+package config
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const connect = "connect: https://orrery.example.com\n"
+
+func TestARemoteWorkerNeedsOnlyAnAddress(t *testing.T) {
+	for _, file := range []string{connect, "connect: http://127.0.0.1:8080\n", "connect: http://[::1]/orrery/\nserver: false\n", connect + "connect-token-file: deleted\n"} {
+		if cfg, notices, err := load(t, file, nil); err != nil || len(notices) > 0 || !cfg.IsRemote() {
+			t.Errorf("%q: error %v, notices %q", file, err, notices)
+		}
+	}
+	_, notices, err := load(t, connect+"http-addr: :8080\n", nil)
+	if err != nil || len(notices) != 1 || !strings.HasPrefix(notices[0], "without effect: http-addr") {
+		t.Errorf("with http-addr: error %v, notices %q", err, notices)
+	}
+	if names := SecretVariables([]string{"ORRERY_CONNECT=x", "ORRERY_CONNECT_TOKEN=x"}); !slices.Equal(names, []string{"ORRERY_CONNECT_TOKEN"}) {
+		t.Errorf("jobs do not inherit %q", names)
+	}
+}
+
+func TestAMistakeAboutConnectIsOneLine(t *testing.T) {
+	for file, want := range map[string]string{
+		"connect: http://orrery.example.com":                "expected https://orrery.example.com",
+		"connect: orrery.example.com:8080":                  "expected the URL of the cluster's API",
+		"connect: https://orrery.example.com:70000":         "expected 1 to 65535",
+		"connect: https://me:hunter2@orrery.example.com":    "without a user",
+		connect + "server: true":                            "server: a remote worker cannot be a server",
+		connect + "dev: true":                               "dev: a remote worker cannot be a server",
+		connect + "encrypt: " + secret:                      "encrypt: a remote worker must not have",
+		connect + "retry-join: [s1]":                        "retry-join: a remote worker only dials",
+		connect + "insecure: true":                          "connect-ca-file",
+		connect + "connect-ca-file: missing.pem":            "missing.pem",
+		connect + "connect-token: a\nconnect-token-file: b": "only one of them",
+		"connect-token: hunter2\nencrypt: " + secret:        "only for remote workers",
+	} {
+		_, _, err := load(t, file+"\n", nil)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%q: %v, want one line with %q", file, err, want)
+		}
+	}
+}
+
+func TestTheTokenFileMayComeFromAnyEditor(t *testing.T) {
+	cfg := Config{ConnectTokenFile: filepath.Join(t.TempDir(), "token")}
+	for content, valid := range map[string]bool{
+		"ab": true, "\ufeffab\r\n\r\n": true, "\xff\xfea\x00b\x00\n\x00": true, ` "ab" `: true,
+		"\n": false, "token: ab": false, "ab\ncd": false,
+	} {
+		write(t, cfg.ConnectTokenFile, content)
+		if token, err := cfg.WorkerToken(); valid && token != "ab" || !valid && (err == nil || !strings.Contains(err.Error(), cfg.ConnectTokenFile)) {
+			t.Errorf("%q: token %q, error %v", content, token, err)
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// remoteWorkers is what a member of the gossip has for remote workers.
+type remoteWorkers struct {
+	relay      link.Relay
+	hub        *link.Hub      // servers only, as are violations
+	violations chan violation // that wait for the audit log
+	list       workerList     // other members only
+}
+
+func (m *member) openHub(context.Context) error {
+	if m.raft == nil {
+		return nil
+	}
+	cfg := link.HubConfig{
+		Self: m.name, Incarnation: m.incarnation, Vault: m.vault, Log: m.logger("link"),
+		Post: m.host.Post, IsMember: m.isInGossip, HTTP: m.serveWorker, Violated: m.violated,
+		CaughtUp: func() bool { return m.raft.CaughtUp() && !m.replica.hasDiverged() },
+	}
+	if s := m.opts.Simulation; s != nil {
+		cfg.Knob = s.Knob
+	}
+	m.workers.hub, m.workers.violations = link.NewHub(cfg), make(chan violation, auditBurst)
+	m.onClose(m.workers.hub.Close)
+	return nil
+}
+
+// isInGossip reports whether a member of the gossip owns a name.
+func (m *member) isInGossip(name string) bool {
+	info, ok := m.gossip.Member(name)
+	return ok && info.Status != actors.MemberLeft
+}
+
+// announceServers names the servers of this one's cluster to its workers.
+func (m *member) announceServers() {
+	cluster, alive := m.file.get().Cluster, map[string]bool{m.name: true}
+	if cluster == "" {
+		return
+	}
+	for _, s := range m.gossip.Members() {
+		if s.Server && s.Status != actors.MemberLeft && s.Cluster == cluster {
+			alive[s.Name] = s.Status == actors.MemberAlive
+		}
+	}
+	m.workers.hub.SetCluster(cluster, alive)
+}
+
+// isOwnLink reports whether a request for [link.Path] is for this member's hub.
+func (m *member) isOwnLink(r *http.Request) bool {
+	server := link.ServerOf(r)
+	return m.workers.hub != nil && (server == "" || server == m.name)
+}
+
+// serveLink answers a worker's GET of [link.Path], or passes it on to its server.
+func (m *member) serveLink(w http.ResponseWriter, r *http.Request) {
+	if m.isOwnLink(r) {
+		m.workers.hub.ServeHTTP(w, r)
+		return
+	}
+	name := link.ServerOf(r)
+	if name == "" {
+		name = m.bestServer()
+	}
+	var server http.RoundTripper
+	if info, _ := m.gossip.Member(name); info.Server {
+		server = m.transport.RoundTripper(name)
+	}
+	m.workers.relay.Pass(w, r, server)
+}
+
+// bestServer returns the leader if it is alive, or else any server that is, or "".
+func (m *member) bestServer() string {
+	servers := m.peers.liveServers()
+	if leader := m.leader.get(); slices.Contains(servers, leader) {
+		return leader
+	} else if len(servers) == 0 {
+		return ""
+	}
+	return servers[rand.N(len(servers))]
+}
+
+// serveWorker handles all HTTP requests of a remote worker.
+func (m *member) serveWorker(w http.ResponseWriter, r *http.Request, from actors.Link) {
+	if r.URL.Path != archive.RelayPath {
+		http.NotFound(w, r)
+		return
+	}
+	m.serveArchive(w, r, offload.Origin{Member: from.Worker, Admission: from.Admission})
+}
+
+// violation is why the link of a worker was closed.
+type violation struct {
+	worker *orrerypb.WorkerRecord
+	why    string
+}
+
+// The audit log keeps only its latest entries, so workers must not be able to fill it. A server records one closed link
+// of a worker per auditAgainAfter, and of all workers a burst and then one per auditEvery. Its own log has them all.
+const (
+	auditAgainAfter = time.Hour
+	auditEvery      = 10 * time.Minute
+	auditBurst      = 20
+)
+
+func (m *member) violated(worker *orrerypb.WorkerRecord, why string) {
+	m.log.Warn("closed the link of a remote worker that broke the protocol: if it does not run a later release, remove it", "member", worker.GetName(), "why", why)
+	select {
+	case m.workers.violations <- violation{worker, why}:
+	default:
+	}
+}
+
+// auditViolations records closed links until ctx ends.
+func (m *member) auditViolations(ctx context.Context) {
+	limit, recorded := rate.NewLimiter(rate.Every(auditEvery), auditBurst), map[uint64]time.Time{}
+	for {
+		select {
+		case v := <-m.workers.violations:
+			maps.DeleteFunc(recorded, func(_ uint64, at time.Time) bool { return time.Since(at) > auditAgainAfter })
+			if _, again := recorded[v.worker.GetAdmission()]; !again && limit.Allow() && m.auditViolation(ctx, v) {
+				recorded[v.worker.GetAdmission()] = time.Now()
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (m *member) auditViolation(ctx context.Context, v violation) bool {
+	note := &orrerypb.Note{Action: store.ActionCloseLink, About: fmt.Sprintf("%s: %.100s", v.worker.GetName(), v.why), Scope: v.worker.GetScope()}
+	_, err := m.ask(ctx, &orrerypb.Request{Author: &orrerypb.Author{Who: m.name, Member: m.name, Admin: true}, Body: &orrerypb.Request_Note{Note: note}})
+	if err != nil && ctx.Err() == nil {
+		m.log.Warn("a closed link may be missing from the audit log", "member", v.worker.GetName(), "error", err)
+	}
+	return err == nil
+}

@@ -1,0 +1,93 @@
+package agent
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
+)
+
+// mesh implements [peers] for a member that has the cluster's secret, with gossip and the transport.
+type mesh struct {
+	*gossip.Gossip
+	m *member
+}
+
+func (p mesh) Send(to actors.Address, msg proto.Message) {
+	if hub := p.m.workers.hub; hub == nil || !hub.Send(to, msg) {
+		p.m.transport.Send(to, msg)
+	}
+}
+
+func (p mesh) RoundTripper(member string) http.RoundTripper {
+	return p.m.transport.RoundTripper(member)
+}
+
+func (p mesh) liveServers() (names []string) {
+	for _, s := range p.Members() {
+		if s.Server && s.Status == actors.MemberAlive {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+func (p mesh) tags() map[string]string { return p.Self().Tags }
+
+func (p mesh) setDrainTag(value string) { p.SetInternal(drainTag, value) }
+
+// serveMember handles an HTTP request of another member.
+func (m *member) serveMember(w http.ResponseWriter, r *http.Request) {
+	switch path, isServer := r.URL.Path, m.raft != nil; {
+	case path == link.Path && m.isOwnLink(r):
+		m.workers.hub.ServeHTTP(w, r)
+	case path == link.Path: // a request is passed on only once
+		m.workers.relay.Pass(w, r, nil)
+	case isServer && strings.HasPrefix(path, workersPath):
+		m.serveWorkers(w, r)
+	case isServer && path == archive.RelayPath:
+		peer, _ := transport.Peer(r.Context())
+		m.serveArchive(w, r, offload.Origin{Member: peer})
+	case isServer && path == statePath:
+		if err := m.raft.SendState(r.Context(), w); err != nil { // if it fails midway, the receiver finds a wrong checksum
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	default:
+		m.api.Members().ServeHTTP(w, r)
+	}
+}
+
+func (p mesh) start(ctx context.Context) {
+	m := p.m
+	m.transport.Start()
+	if m.raft != nil {
+		m.raft.Start()
+	}
+	m.gossip.Start()
+	m.web.start(m.fail)
+	m.loops.Go(func() { m.reconcile(ctx) })
+	m.loops.Go(func() { exitIfSuperseded(ctx, m.rejection, m.fail) })
+	m.loops.Go(func() { warnNoLeader(ctx, &m.leader, m.noLeaderReason, m.log) })
+	if m.raft != nil {
+		m.loops.Go(func() { m.configure(ctx) })
+		m.loops.Go(func() { m.archiveSnapshots(ctx) })
+		m.loops.Go(func() { m.auditViolations(ctx) })
+	}
+	if m.file.get().FirstRelease {
+		m.loops.Go(func() { m.awaitUpgrade(ctx) })
+	}
+	m.log.Info("agent started", "member", m.name, "incarnation", m.incarnation, "server", m.cfg.Server, "version", m.opts.Version,
+		"gossip", m.gossip.Self().Address, "rpc", m.gossip.Self().RPC, "api", m.apiAddress())
+	if warning := m.exposureWarning(); warning != "" {
+		m.log.Warn(warning)
+	}
+	m.loops.Go(func() { m.watchCertificates(ctx) })
+}

@@ -1,0 +1,171 @@
+package api
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+)
+
+// Each gives a job items. It is written as a number of shards, or as the name of a parameter with a list, a source
+// or such a number. Its fields are those of [orrery.Each].
+type Each struct {
+	Name   string
+	List   []string
+	From   string
+	Shards int
+}
+
+const expectedEach = "expected {NAME: [a, b]}, {NAME: {from: JOB.RESULT}} or a number of shards"
+
+func (e *Each) UnmarshalJSON(data []byte) error {
+	*e = Each{}
+	switch value := decodeAny(data).(type) {
+	case []any:
+		return orrery.Invalidf("the list needs the name of the parameter that gets each item: write {NAME: %s}", excerpt(data))
+	case map[string]any:
+		maps.DeleteFunc(value, isAnchor)
+		names := slices.Sorted(maps.Keys(value))
+		if len(names) > 1 {
+			return orrery.Invalidf("%d names, such as %s and %s: expected one; for several values an item, list objects", len(names), names[0], names[1])
+		} else if len(names) == 0 || names[0] == "" {
+			return orrery.Invalidf("%s: %s", excerpt(data), expectedEach)
+		}
+		e.Name = names[0]
+		return e.setItems(value[e.Name])
+	default:
+		return e.setShards(value)
+	}
+}
+
+func isAnchor(key string, _ any) bool { return strings.HasPrefix(key, "x-") }
+
+// setItems reads the value under the name.
+func (e *Each) setItems(value any) error {
+	switch value := value.(type) {
+	case []any:
+		for i, item := range value {
+			if item == nil {
+				return orrery.Invalidf("item %d of %s is null or empty: remove it, or put it in quotes", i, e.Name)
+			}
+			e.List = append(e.List, itemText(item))
+		}
+		return nil
+	case map[string]any:
+		maps.DeleteFunc(value, isAnchor)
+		for key, path := range value {
+			if len(value) == 1 && strings.EqualFold(key, "from") {
+				e.From, _ = path.(string)
+			}
+		}
+		if e.From == "" {
+			return orrery.Invalidf("%s: expected {from: PATH} with a parameter, or a result such as customers.ids", excerpt([]byte(itemText(value))))
+		}
+		return nil
+	case string:
+		if _, isNumber := yaml.Int(value); !isNumber && e.Name == "from" {
+			return orrery.Invalidf("the list needs the name of the parameter that gets each item: write {NAME: {from: %s}}", excerpt([]byte(value)))
+		} else if !isNumber {
+			return orrery.Invalidf("%q is not a list: write [%[1]s] for these items, or {from: %[1]s} for a parameter or a result", excerpt([]byte(value)))
+		}
+	}
+	return e.setShards(value)
+}
+
+func (e *Each) setShards(value any) error {
+	n, isNumber := yaml.Int(itemText(value))
+	switch {
+	case !isNumber:
+		return orrery.Invalidf("%s: %s", excerpt([]byte(itemText(value))), expectedEach)
+	case n < 1 || n > orrery.MaxItems:
+		return orrery.Invalidf("%d: expected 1 to %d shards", n, orrery.MaxItems)
+	}
+	e.Shards = int(n)
+	return nil
+}
+
+// decodeAny decodes JSON, or returns nil. Numbers keep their spelling.
+func decodeAny(data []byte) (value any) {
+	d := json.NewDecoder(bytes.NewReader(data))
+	if d.UseNumber(); d.Decode(&value) != nil {
+		return nil
+	}
+	return value
+}
+
+// itemText returns a string as it is, and anything else as compact JSON with sorted keys.
+func itemText(value any) string {
+	if text, isString := value.(string); isString {
+		return text
+	}
+	var text strings.Builder
+	e := json.NewEncoder(&text)
+	e.SetEscapeHTML(false)
+	_ = e.Encode(value) // it was decoded from JSON
+	return strings.TrimSuffix(text.String(), "\n")
+}
+
+// MarshalJSON writes numbers and objects as such, unless that would change their text.
+func (e Each) MarshalJSON() ([]byte, error) {
+	var items any = e.Shards
+	switch {
+	case e.Name == "":
+		return strconv.AppendInt(nil, int64(e.Shards), 10), nil
+	case e.From != "":
+		items = map[string]string{"from": e.From}
+	case e.Shards == 0:
+		list := make([]any, len(e.List))
+		for i, item := range e.List {
+			if list[i] = decodeAny([]byte(item)); list[i] == nil || itemText(list[i]) != item {
+				list[i] = item
+			}
+		}
+		items = list
+	}
+	return json.Marshal(map[string]any{e.Name: items})
+}
+
+// Schema describes the type in OpenAPI.
+func (Each) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{AnyOf: []*huma.Schema{{Type: huma.TypeInteger}, {Type: huma.TypeObject, AdditionalProperties: true}}}
+}
+
+// fanOut converts each and parallel, and gives the items their parameters.
+func (c *conversion) fanOut(w *orrery.Job, j *Job) {
+	if e := j.Each; e != nil {
+		w.Each = orrery.Each{Name: e.Name, List: e.List, From: e.From, Shards: e.Shards}
+		*w = w.WithParams(w.Params)
+	}
+	if j.Parallel != "" {
+		var err error
+		if w.Parallel, err = orrery.ParseParallel(strings.ReplaceAll(string(j.Parallel), " ", "")); err != nil {
+			c.fail(err)
+		}
+	}
+	w.StopAfter = j.StopAfter
+}
+
+func (j *Job) setFanOut(w orrery.Job) {
+	if e := w.Each; !e.IsZero() {
+		j.Each = &Each{Name: e.Name, List: e.List, From: e.From, Shards: e.Shards}
+	}
+	if w.Parallel != (orrery.Parallel{}) {
+		j.Parallel = Amount(w.Parallel.String())
+	}
+	j.StopAfter = w.StopAfter
+}
+
+// RunParams returns the parameters that a caller can give: those that do not take their value from an item.
+func (j *Job) RunParams() Params {
+	w, _ := j.convert(orrery.ClusterConfig{})
+	params := maps.Clone(j.Params)
+	maps.DeleteFunc(params, func(name string, _ Param) bool { _, ofItem := w.Each.Params[name]; return ofItem })
+	return params
+}

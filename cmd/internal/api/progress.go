@@ -1,0 +1,165 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Progress counts the items of an execution by their state. With parallel or stop_after, members count as items.
+type Progress struct {
+	Text       string    `json:"text" doc:"the counts in words, such as '9 of 12 items succeeded, 3 failed'"`
+	Of         string    `json:"of" enum:"item,member" doc:"what is counted"`
+	Total      int       `json:"total"`
+	Succeeded  int       `json:"succeeded"`
+	Failed     int       `json:"failed" doc:"failed or were lost, with no retry left"`
+	Running    int       `json:"running" doc:"run, or wait to retry"`
+	Waiting    int       `json:"waiting" doc:"wait for their turn, a member or resources"`
+	Cancelled  int       `json:"cancelled"`
+	NotStarted int       `json:"not_started" doc:"ended without an attempt, as after stop_after"`
+	Failures   []Failure `json:"failures,omitempty" doc:"the first 10 that failed; absent in lists"`
+}
+
+// Failure is an item that has failed.
+type Failure struct {
+	ID     string `json:"id" doc:"such as 17.3"`
+	Name   string `json:"name" doc:"of the item, shortened"`
+	Ending string `json:"ending" doc:"such as 'exit code 3'"`
+}
+
+const (
+	maxFailures   = 10 // in a [Progress]
+	maxShownBytes = 60 // of an item's name in a line
+)
+
+// HasItems reports whether the slots of an execution take turns. The state's lists omit such slots.
+func HasItems(r *orrerypb.ExecutionRecord) bool { return r.GetProgress() != nil }
+
+// ProgressOf returns the progress of an execution with items. It has Failures only if the record has its slots.
+func ProgressOf(r *orrerypb.ExecutionRecord) *Progress {
+	n := r.GetProgress()
+	p := &Progress{
+		Of: "member", Total: int(n.GetSlots()), Succeeded: int(n.GetSucceeded()), Failed: int(n.GetFailed()),
+		Running: int(n.GetRunning() + n.GetBackoff()), Waiting: int(n.GetWaiting() + n.GetDue()),
+		Cancelled: int(n.GetCancelled()), NotStarted: int(n.GetUnstarted()),
+	}
+	if n.GetItems() {
+		p.Of = "item"
+	}
+	for i, s := range r.GetSlots() {
+		if len(p.Failures) < maxFailures && hasFailed(s) {
+			var x Execution
+			x.setSlot(r, i)
+			p.Failures = append(p.Failures, Failure{x.ID, ShortItem(x.Item), x.Ending()})
+		}
+	}
+	p.Text = p.describe()
+	return p
+}
+
+// hasFailed reports whether a slot counts as failed in a [Progress]. One that a deadline has kept from starting does not.
+func hasFailed(s *orrerypb.SlotRecord) bool {
+	outcome := orrery.Outcome(s.GetOutcome())
+	return outcome == orrery.OutcomeLost || outcome == orrery.OutcomeFailed && s.GetN() > 0
+}
+
+func (p *Progress) describe() string {
+	switch {
+	case p.Total == 0:
+		return "the list is empty"
+	case p.Total > 1 && p.Succeeded == p.Total:
+		return fmt.Sprintf("all %d %ss succeeded", p.Total, p.Of)
+	}
+	counts := fmt.Sprintf("%d of %s succeeded", p.Succeeded, check.Plural(p.Total, p.Of))
+	for _, count := range []struct {
+		n     int
+		state string
+	}{{p.Failed, "failed"}, {p.Cancelled, "cancelled"}, {p.NotStarted, "not started"}, {p.Running, "running"}, {p.Waiting, "waiting"}} {
+		if count.n > 0 {
+			counts += fmt.Sprintf(", %d %s", count.n, count.state)
+		}
+	}
+	return counts
+}
+
+// Ended returns how many items have ended, or will not start.
+func (p *Progress) Ended() int { return p.Total - p.Running - p.Waiting }
+
+// NameFailures names up to n failures, such as "acme (exit code 3), zenith (it exceeded its timeout) and 4 more".
+func (p *Progress) NameFailures(n int) string {
+	var names []string
+	for _, f := range p.Failures[:min(n, len(p.Failures))] {
+		names = append(names, f.Name+" ("+f.Ending+")")
+	}
+	if more := p.Failed - len(names); more > 0 && names != nil {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
+	}
+	return strings.Join(names, ", ")
+}
+
+// summarizeItems completes the element for the whole. Its output is a summary, since clients of Dkron show little else.
+func (x *Execution) summarizeItems(r *orrerypb.ExecutionRecord) {
+	x.StartedAt, x.Progress = wire.Time(r.GetStartedNs()), ProgressOf(r)
+	for _, f := range x.Progress.Failures {
+		x.Output += f.Name + ": " + f.Ending + "\n"
+	}
+	x.Output += x.Progress.Text + "\n"
+	if i := slices.IndexFunc(r.GetSlots(), hasFailed); i >= 0 && x.Closed() {
+		var first Execution
+		first.setSlot(r, i)
+		x.ExitCode = first.ExitCode
+	}
+	if held := gate.Wait(r.GetProgress().GetHeld()); held != "" && !x.Closed() {
+		x.setHold(held, r.GetProgress().GetHeldBy())
+	}
+}
+
+// setUnstarted says why an item has no attempt.
+func (x *Execution) setUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) {
+	p := r.GetProgress()
+	switch outcome := orrery.Outcome(s.GetOutcome()); {
+	case outcome == orrery.OutcomeSkipped:
+		x.Reason = reasonStopAfter
+	case outcome == orrery.OutcomeLost:
+		x.Reason = string(orrery.ReasonUnplaced)
+	case outcome != orrery.OutcomeNone:
+		x.Reason = cmp.Or(r.GetCancelling(), r.GetReason())
+	case p.GetHeld() != "":
+		x.setHold(gate.Wait(p.GetHeld()), p.GetHeldBy())
+	case orrery.State(s.GetState()) == orrery.StateQueued:
+		x.Wait, x.WaitsFor = waitTurn, "it waits for its turn"
+	case p.GetItems():
+		x.Wait, x.WaitsFor = string(gate.ForMember), "it waits for a free member or resources"
+	}
+}
+
+// The wait and the reason that only items have.
+const (
+	waitTurn        = "turn"
+	reasonStopAfter = "stop_after"
+)
+
+// ItemName returns the text of a slot's item or, if members take turns, the member. It is "" only without items.
+func ItemName(r *orrerypb.ExecutionRecord, slot int) string {
+	switch s := r.GetSlots()[slot]; {
+	case !HasItems(r):
+		return ""
+	case r.GetProgress().GetItems():
+		return cmp.Or(s.GetItem().GetText(), `""`)
+	default:
+		return s.GetMember()
+	}
+}
+
+// ShortItem returns the name of an item as it fits into a line.
+func ShortItem(name string) string {
+	return text.Shorten(strings.Join(strings.Fields(name), " "), maxShownBytes)
+}

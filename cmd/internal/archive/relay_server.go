@@ -1,0 +1,167 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+)
+
+// RelayPath is where servers pass the archive on to members. It is not an operation of the API. The parameter name is
+// an object, of which offset and length may select a part, or a folder, which GET lists in JSON.
+const RelayPath = "/archive"
+
+// ErrNoArchive says that the cluster has no archive.
+var ErrNoArchive error = orrery.Errorf(orrery.Unavailable, "the cluster has no archive")
+
+// relayStatus has the status of each error that a member must recognize. Others are 503, and 404 means an older release.
+var relayStatus = map[orrery.Code]int{
+	orrery.NotFound: http.StatusGone, orrery.Invalid: http.StatusUnprocessableEntity, orrery.Forbidden: http.StatusForbidden,
+}
+
+// statusNoArchive stands for [ErrNoArchive].
+const statusNoArchive = http.StatusConflict
+
+// Timeouts of a relayed request: a few megabytes may take long, but a reader waits for each listing.
+const objectTimeout, listTimeout = 45 * time.Second, 10 * time.Second
+
+// relayed is a member's request.
+type relayed struct {
+	method, name   string
+	offset, length int64  // of a GET; length 0: all
+	data           []byte // of a PUT
+}
+
+func (q relayed) lists() bool { return q.name == "" || strings.HasSuffix(q.name, "/") }
+
+func (q relayed) timeout() time.Duration {
+	if q.lists() {
+		return listTimeout
+	}
+	return objectTimeout
+}
+
+// Policy is what one caller may do in the archive. The zero value allows nothing.
+type Policy struct {
+	Reads []string // the folders that it may read and list
+
+	// Accept returns the name under which an object is stored, or why it is refused.
+	Accept  func(name string, data []byte) (string, error)
+	MaxSize int64 // of an object that it writes, in bytes
+
+	// Untrusted names a caller whose writes must take turns, with each other and with those of its kind.
+	Untrusted string
+}
+
+// RelayServer is a server's end of the relay. It is safe for concurrent use.
+type RelayServer struct {
+	current func(ctx context.Context, consistent bool) (Bucket, error)
+	turns   *turns
+}
+
+// NewRelayServer passes on the archive that current returns, which is nil while there is none. Unless consistent is set,
+// current may answer from a state that is behind.
+func NewRelayServer(current func(ctx context.Context, consistent bool) (Bucket, error)) *RelayServer {
+	return &RelayServer{current: current, turns: newTurns()}
+}
+
+// Serve answers a request for [RelayPath], as far as the policy of its caller allows.
+func (s *RelayServer) Serve(w http.ResponseWriter, r *http.Request, p Policy) {
+	serve := s.serveRead
+	if r.Method == http.MethodPut {
+		serve = s.serveWrite
+	}
+	if err := serve(w, r, p); errors.Is(err, ErrNoArchive) {
+		http.Error(w, err.Error(), statusNoArchive)
+	} else if err != nil {
+		http.Error(w, err.Error(), cmp.Or(relayStatus[orrery.CodeOf(err)], http.StatusServiceUnavailable))
+	}
+}
+
+func (s *RelayServer) serveRead(w http.ResponseWriter, r *http.Request, p Policy) error {
+	query := r.URL.Query()
+	q := relayed{method: http.MethodGet, name: query.Get("name")}
+	if !slices.ContainsFunc(p.Reads, func(folder string) bool { return strings.HasPrefix(q.name, folder) }) { // the bucket refuses names with ..
+		return orrery.Errorf(orrery.Forbidden, "this member may not read %s", check.Quote(q.name))
+	}
+	q.offset, _ = strconv.ParseInt(query.Get("offset"), 10, 64) // absent is 0, as in the following
+	q.length, _ = strconv.ParseInt(query.Get("length"), 10, 64)
+	body, err := s.do(r.Context(), q)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	if _, err := io.Copy(w, body); err != nil {
+		panic(http.ErrAbortHandler) // a part must not look like a damaged whole
+	}
+	return nil
+}
+
+func (s *RelayServer) serveWrite(w http.ResponseWriter, r *http.Request, p Policy) (err error) {
+	q := relayed{method: http.MethodPut, name: r.URL.Query().Get("name")}
+	switch {
+	case p.Accept == nil:
+		return orrery.Errorf(orrery.Forbidden, "this member may not write")
+	case r.ContentLength < 0 || r.ContentLength > p.MaxSize:
+		return orrery.Invalidf("write %s: expected a length of at most %d bytes", check.Quote(q.name), p.MaxSize)
+	}
+	deadline := time.Now().Add(objectTimeout + relayMargin)     // then the caller has given up
+	_ = http.NewResponseController(w).SetReadDeadline(deadline) // fails only if the connection is gone
+	ctx, cancel := context.WithDeadline(r.Context(), deadline)
+	defer cancel()
+	if p.Untrusted != "" {
+		done, err := s.turns.take(ctx, p.Untrusted)
+		if err != nil {
+			return err
+		}
+		defer done()
+	}
+	q.data = make([]byte, r.ContentLength)
+	if _, err := io.ReadFull(r.Body, q.data); err != nil {
+		return err
+	}
+	if q.name, err = p.Accept(q.name, q.data); err != nil {
+		return err
+	}
+	answer, err := s.do(ctx, q)
+	if err != nil {
+		return err
+	}
+	return answer.Close()
+}
+
+// do carries out a request, and returns the body of its response.
+func (s *RelayServer) do(ctx context.Context, q relayed) (io.ReadCloser, error) {
+	return within(ctx, q.timeout(), func(ctx context.Context) (io.ReadCloser, error) {
+		bucket, err := s.current(ctx, false)
+		// A member that writes, or reads rows, has heard of an archive. This server may be behind.
+		if bucket == nil && err == nil && (q.method == http.MethodPut || strings.HasPrefix(q.name, RowsFolder)) {
+			bucket, err = s.current(ctx, true)
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case bucket == nil:
+			return nil, ErrNoArchive
+		case q.method == http.MethodPut:
+			return http.NoBody, bucket.Put(ctx, q.name, bytes.NewReader(q.data))
+		case q.lists():
+			listed, err := bucket.List(ctx, q.name)
+			text, _ := json.Marshal(listed) // strings and numbers
+			return io.NopCloser(bytes.NewReader(text)), err
+		case q.length > 0:
+			return bucket.GetRange(ctx, q.name, q.offset, q.length)
+		}
+		return bucket.Get(ctx, q.name)
+	})
+}

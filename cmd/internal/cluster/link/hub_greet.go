@@ -1,0 +1,158 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"crypto/subtle"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/orrery-scheduler/orrery/actors"
+)
+
+// probeTimeout is how long a link may take to answer when another process presents its key. A worker whose machine
+// has lost power waits that long after its restart.
+const probeTimeout = 2 * time.Second
+
+var errReplaced = errors.New("the worker has dialled again")
+
+// ServerOf returns the server that a GET of [Path] is for, or "" if any will do.
+func ServerOf(r *http.Request) string { return r.URL.Query().Get("server") }
+
+// ServeHTTP answers a GET of [Path] that is for this server, from anyone. A link continues after it has returned.
+func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
+	if refused := h.greet(w, r); refused != nil {
+		h.counts.refused.Add(1)
+		refused.send(w)
+	}
+}
+
+// credentialsOf returns who a request claims to be from.
+func credentialsOf(r *http.Request) (who hello, key Key, refused *refusal) {
+	presented, hasKey := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if !hasKey || json.Unmarshal([]byte(r.Header.Get(headerHello)), &who) != nil || who.Incarnation == 0 || who.Incarnation >= maxIncarnation {
+		refused = refuse(ReasonDenied, "%s is for agents with the key connect: expected their headers Authorization and %s, which proxies must pass on", Path, headerHello)
+	}
+	return who, Key(presented), refused
+}
+
+func (h *Hub) greet(w http.ResponseWriter, r *http.Request) *refusal {
+	who, key, refused := credentialsOf(r)
+	if refused != nil {
+		return refused
+	}
+	wantsLink := ServerOf(r) != ""
+	s, view, refused := h.authenticate(who, key, wantsLink)
+	if refused != nil {
+		return refused
+	}
+	if !s.requests.Allow() || !s.greeting.TryLock() {
+		return refuse(ReasonLater, "%s gets too many requests with the key of this worker", h.cfg.Self)
+	}
+	defer s.greeting.Unlock()
+	if refused := h.checkProcess(s, who, wantsLink); refused != nil {
+		return refused
+	}
+	if !wantsLink {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(view) // the worker asks again
+		return nil
+	}
+	if !asksForUpgrade(r) {
+		return errNoUpgrade
+	}
+	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{
+		Subprotocols:   []string{protocol},
+		OnPingReceived: func(ctx context.Context, _ []byte) bool { s.budget.spend(ctx, costFrame); return true },
+		OnPongReceived: func(ctx context.Context, _ []byte) { s.budget.spend(ctx, costFrame) },
+	})
+	if err == nil && !h.open(s, who, key, ws) { // after an error, Accept has responded
+		_ = ws.CloseNow()
+	}
+	return nil
+}
+
+var errNoUpgrade = refuse(reasonNoUpgrade, "a proxy does not pass WebSockets on: make it forward the headers Upgrade and Connection for %s, over HTTP/1.1", Path)
+
+func asksForUpgrade(r *http.Request) bool {
+	return r.ProtoAtLeast(1, 1) && strings.EqualFold(r.Header.Get("Upgrade"), "websocket") && strings.Contains(strings.ToLower(r.Header.Get("Connection")), "upgrade")
+}
+
+// authenticate returns the seat of the worker that has a key, and its view. A stranger learns nothing of the cluster.
+func (h *Hub) authenticate(who hello, key Key, wantsLink bool) (*seat, []byte, *refusal) {
+	caughtUp := h.cfg.CaughtUp()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s := cmp.Or(h.seats[who.Name], &seat{})
+	known := subtle.ConstantTimeCompare(s.record.GetKeyHash(), key.Hash()) == 1
+	sameCluster := who.Admission.Cluster == h.cluster
+	succeeded := sameCluster && who.Admission.ID != 0 && who.Admission.ID < s.record.GetAdmission()
+	switch {
+	case !caughtUp || h.servers == nil:
+		return nil, nil, refuse(ReasonLater, "the server has no leader yet, or is catching up with the cluster")
+	case known && s.record.GetRemovedNs() != 0, !known && succeeded:
+		return nil, nil, refuse(reasonRemoved, "%v", ErrRemoved)
+	case !sameCluster && (!known || wantsLink):
+		return nil, nil, refuse(reasonOtherCluster, "this is not the cluster that admitted this worker")
+	case !known:
+		return nil, nil, refuse(reasonUnknown, "the cluster does not know the key of this worker: if that lasts, empty its data-dir, and start it with a new token")
+	case h.cfg.IsMember(who.Name):
+		return nil, nil, refuse(ReasonDenied, "another member has the name %s: make that one leave, or give this worker another node-name and an empty data-dir", who.Name)
+	}
+	return s, h.viewFor(s), nil
+}
+
+// checkProcess refuses a process while another one with the same key answers, and one that the actors would ignore
+// because they have seen a later incarnation.
+func (h *Hub) checkProcess(s *seat, who hello, wantsLink bool) *refusal {
+	h.mu.Lock()
+	old, latest := s.link, s.latest
+	h.mu.Unlock()
+	if who.Process == latest.Process && who.Incarnation == latest.Incarnation {
+		return nil
+	}
+	if old != nil {
+		answers := old.answers(probeTimeout)
+		isOriginal := wantsLink && who.Incarnation < latest.Incarnation // another server has let it in, and will refuse the clone
+		switch unheard, _ := old.silence(); {
+		case answers && !isOriginal:
+			return refuse(reasonClone, "another agent is connected as %s with the same key: if this machine is a copy, empty its data-dir and give it another node-name", who.Name)
+		case old.ctx.Err() == nil && unheard < probeTimeout:
+			return refuse(ReasonLater, "another agent is still connected as %s", who.Name)
+		}
+		old.close(errReplaced)
+	}
+	if who.Incarnation <= latest.Incarnation {
+		return &refusal{reasonSuperseded, Superseded{latest.Incarnation}.Error(), latest.Incarnation}
+	}
+	return nil
+}
+
+// open makes a WebSocket the link of a worker, unless that was removed meanwhile.
+func (h *Hub) open(s *seat, who hello, key Key, ws *websocket.Conn) bool {
+	vault := key.Vault()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.ctx.Err() != nil || h.seats[who.Name] != s || s.record.GetRemovedNs() != 0 {
+		return false
+	}
+	if s.link != nil {
+		s.link.close(errReplaced) // for the Roster, the worker stays alive
+	}
+	link := &accepted{
+		hub: h, seat: s, vault: vault,
+		gate: actors.Link{Worker: who.Name, Admission: s.record.GetAdmission(), Incarnation: who.Incarnation},
+	}
+	link.conn = newConn(h.ctx, ws, link, &h.counts, s.budget)
+	s.link, s.latest = link, who
+	link.push(laneUrgent, kindState, h.viewFor(s))
+	h.counts.opened.Add(1)
+	h.wg.Go(link.serve)
+	return true
+}

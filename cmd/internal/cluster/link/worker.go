@@ -1,0 +1,188 @@
+package link
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// WorkerConfig configures a worker. Its functions must not call the worker.
+type WorkerConfig struct {
+	URL     *url.URL                              // of the API of any member
+	Roots   *x509.CertPool                        // nil: the system's
+	Proxy   func(*http.Request) (*url.URL, error) // as in [http.Transport]; nil: none
+	Network network.Network
+	Log     *slog.Logger
+
+	Name        string
+	Incarnation uint64
+	Key         Key
+	Profile     Profile
+
+	// Token returns the token for an admission. It is called only when one is needed.
+	Token func() (string, error)
+
+	// Admission is the latest that Admitted was called with, in any incarnation. That is called before anything arrives
+	// under a new one; its error ends [Worker.Run]. It may be nil.
+	Admission Admission
+	Admitted  func(Admission) error
+
+	// Post sends a message to an actor of this worker: those of the servers, and MemberChanged for the servers and for
+	// the worker itself. It must not block.
+	Post func(to string, msg any)
+
+	HTTP http.Handler // for the requests of servers; may be nil
+}
+
+// ErrRemoved says that a worker's key is void forever.
+var ErrRemoved = errors.New("this worker was removed from the cluster")
+
+// ErrClone says that another process has the worker's key, and answers.
+var ErrClone = errors.New("another agent is connected with the same key")
+
+// Superseded says that the servers accept only an incarnation above Latest.
+type Superseded struct{ Latest uint64 }
+
+func (s Superseded) Error() string {
+	return fmt.Sprintf("another agent has used the key of this worker, with incarnation %d", s.Latest)
+}
+
+// Worker is a worker's end of its links to all servers. It is an [actors.Membership], and safe for concurrent use.
+type Worker struct {
+	cfg     WorkerConfig
+	client  *http.Client
+	process string
+	counts  counts
+	ctx     context.Context // its cause is why Run ends
+	stop    context.CancelCauseFunc
+	wg      sync.WaitGroup // of the servers' loops
+	cutOff  chan struct{}  // a link has gone down
+
+	mu        sync.Mutex
+	profile   Profile
+	admission Admission
+	remote    orrery.Remote
+	named     map[string]bool      // the servers in the latest view
+	servers   map[string]*server   // that are being dialled
+	reported  map[Reason]time.Time // when each was last logged
+
+	fastestDial time.Duration
+}
+
+// NewWorker returns a worker that does nothing before [Worker.Run].
+func NewWorker(cfg WorkerConfig) *Worker {
+	if cfg.HTTP == nil {
+		cfg.HTTP = http.NotFoundHandler()
+	}
+	w := &Worker{
+		cfg: cfg, client: newClient(cfg), process: rand.Text(), cutOff: make(chan struct{}, 1),
+		fastestDial: dialTimeout, profile: cfg.Profile, admission: cfg.Admission, servers: map[string]*server{}, reported: map[Reason]time.Time{},
+	}
+	w.ctx, w.stop = context.WithCancelCause(context.Background())
+	return w
+}
+
+// Run gets the worker admitted and keeps its links up. It returns nil when ctx ends or the worker leaves. An error is
+// final: [ErrRemoved], [ErrClone], a [Superseded], or one line with the cause and the cure. Call it once.
+func (w *Worker) Run(ctx context.Context) error {
+	defer context.AfterFunc(ctx, w.Leave)()
+	w.discoverLoop()
+	w.wg.Wait()
+	if why := context.Cause(w.ctx); !errors.Is(why, errClosed) {
+		return why
+	}
+	return nil
+}
+
+// Leave closes the links. The cluster lists the worker as failed until it returns or is removed.
+func (w *Worker) Leave() { w.stop(errClosed) }
+
+// Profile returns the current profile.
+func (w *Worker) Profile() Profile {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.profile
+}
+
+// Update changes the profile, and sends it to the servers. The result must pass [Profile.Check]. It does not block.
+func (w *Worker) Update(change func(*Profile)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change(&w.profile)
+	w.postSelf()
+	for _, s := range w.servers {
+		if s.conn != nil {
+			s.conn.push(laneUrgent, kindState, marshal(w.profile))
+		}
+	}
+}
+
+// SetTags replaces the worker's own tags.
+func (w *Worker) SetTags(tags map[string]string) { w.Update(func(p *Profile) { p.Tags = tags }) }
+
+// postSelf reports the worker's tags to its Roster, as the servers see them. The lock must be held.
+func (w *Worker) postSelf() {
+	self := actors.Member{Name: w.cfg.Name, Incarnation: w.cfg.Incarnation, Status: actors.MemberAlive, Tags: w.remote.WithTags(w.profile.Tags)}
+	w.cfg.Post(actors.RosterName, actors.MemberChanged{Member: self})
+}
+
+// Servers returns the servers whose link is up, sorted.
+func (w *Worker) Servers() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.up()
+}
+
+// up is Servers for a holder of the lock.
+func (w *Worker) up() (names []string) {
+	for name, s := range w.servers {
+		if s.view != nil {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// find returns the link to a server.
+func (w *Worker) find(name string) (*conn, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if s := w.servers[name]; s != nil && s.view != nil {
+		return s.conn, nil
+	}
+	return nil, fmt.Errorf("no link to %s", name)
+}
+
+// Send sends a message to an actor of a server, or drops it. It never blocks.
+func (w *Worker) Send(to actors.Address, msg proto.Message) {
+	e := &orrerypb.Envelope{FromMember: w.cfg.Name, FromIncarnation: w.cfg.Incarnation, ToMember: to.Member, ToActor: to.Actor}
+	if c, err := w.find(to.Member); err != nil {
+		w.counts.dropped.Add(1)
+	} else if err := c.send(e, msg); err != nil {
+		w.cfg.Log.Error("cannot send a message", "member", to.Member, "error", err)
+	}
+}
+
+// RoundTripper sends requests to a server.
+func (w *Worker) RoundTripper(server string) http.RoundTripper {
+	return roundTripper(func() (*conn, error) { return w.find(server) })
+}
+
+// Stats returns the current counters.
+func (w *Worker) Stats() Stats { return w.counts.stats(len(w.Servers())) }

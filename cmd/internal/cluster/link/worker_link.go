@@ -1,0 +1,152 @@
+package link
+
+import (
+	"encoding/json"
+	"errors"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery/actors"
+)
+
+const (
+	// maxPauseIfFailed is the pause between tries to reach a server that the others cannot reach. It is still dialled,
+	// because it may be they who are cut off.
+	maxPauseIfFailed = 10 * time.Second
+
+	// quietTries is how often a server may be unreachable before that is logged: by then, gossip knows if it has failed.
+	quietTries = 12
+
+	// minPing is the shortest interval of pings, for balancers that close idle connections within a second.
+	minPing = pingEvery / 8
+)
+
+// server is a worker's end of its successive links to one server.
+type server struct {
+	worker  *Worker
+	name    string
+	revived chan struct{} // another server says that this one is alive again
+
+	ping    time.Duration
+	idleCut bool // the last link was closed while idle, before its first ping
+
+	slowProbes int // in a row, after which a relayed link is replaced
+
+	// Guarded by the worker's lock.
+	conn *conn // nil: there is no link
+	view *view // nil: the link is not up
+}
+
+// dialLoop keeps a link to the server for as long as any view names it.
+func (s *server) dialLoop() {
+	w := s.worker
+	for tries := 0; w.ctx.Err() == nil; tries++ {
+		alive, named := s.standing()
+		if !named {
+			return
+		}
+		longest := maxPause
+		if link, refused := w.dial(s.name); refused == nil {
+			began := time.Now()
+			for link != nil {
+				link = s.serve(link)
+			}
+			if time.Since(began) > maxPause {
+				tries = 0
+			}
+		} else if w.failed(refused, refused.reason == reasonNoUpgrade || alive && tries >= quietTries); !alive {
+			longest = maxPauseIfFailed
+		}
+		pause(w.ctx, tries, longest, s.revived)
+	}
+}
+
+// standing returns what the views say about the server. If none names it, the worker forgets it.
+func (s *server) standing() (alive, named bool) {
+	w := s.worker
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	alive, named = w.named[s.name]
+	for _, other := range w.up() {
+		isAlive, isNamed := w.servers[other].view.Servers[s.name]
+		alive, named = alive || isAlive, named || isNamed
+	}
+	if !named {
+		delete(w.servers, s.name)
+	}
+	return alive, named
+}
+
+// serve runs one link, and reports its end. It returns the link that has replaced it, or nil.
+func (s *server) serve(link *dialled) (next *dialled) {
+	w := s.worker
+	c := newConn(w.ctx, link.ws, w.cfg.HTTP, &w.counts, nil)
+	w.counts.opened.Add(1)
+	w.mu.Lock()
+	s.conn = c
+	c.push(laneUrgent, kindState, marshal(w.profile))
+	w.mu.Unlock()
+
+	var rerouting sync.WaitGroup
+	if link.relayed {
+		rerouting.Go(func() { next = s.reroute(c) })
+	}
+	why := c.run(s, s.ping)
+
+	w.mu.Lock()
+	if s.view != nil {
+		s.post(actors.MemberFailed)
+	}
+	s.conn, s.view = nil, nil
+	w.mu.Unlock()
+	if rerouting.Wait(); next == nil && w.ctx.Err() == nil {
+		w.cfg.Log.Info("a link is down", "server", s.name, "why", why)
+		s.adaptPing(c, why)
+		wake(w.cutOff)
+	}
+	return next
+}
+
+// adaptPing halves the interval of pings after two links in a row were closed before their first.
+func (s *server) adaptPing(c *conn, why error) {
+	unheard, _ := c.silence()
+	before := s.idleCut
+	s.idleCut = !c.ponged.Load() && unheard > minPing && !errors.Is(why, errSilent)
+	if before && s.idleCut && s.ping > minPing {
+		s.ping /= 2
+		s.worker.cfg.Log.Info("a proxy seems to close idle links: sending more pings", "server", s.name, "every", s.ping)
+	}
+}
+
+// post reports the server to the Roster. The worker's lock must be held.
+func (s *server) post(status actors.MemberStatus) {
+	m := actors.Member{Name: s.name, Incarnation: s.view.Incarnation, Status: status, Server: true, Tags: map[string]string{}}
+	s.worker.cfg.Post(actors.RosterName, actors.MemberChanged{Member: m})
+}
+
+func (s *server) receiveState(state []byte) error {
+	var v view
+	if err := json.Unmarshal(state, &v); err != nil {
+		return err
+	}
+	w := s.worker
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.up()) == 0 {
+		clear(w.reported)
+		w.cfg.Log.Info("connected to the cluster", "server", s.name, "scope", v.Remote.Scope, "tags", v.Remote.Tags)
+	} else if s.view == nil {
+		w.cfg.Log.Info("a link is up", "server", s.name)
+	}
+	s.view = &v
+	w.adopt(v)
+	s.post(actors.MemberAlive)
+	return nil
+}
+
+func (s *server) receiveMessage(to string, msg proto.Message) error {
+	s.worker.cfg.Post(to, msg)
+	return nil
+}

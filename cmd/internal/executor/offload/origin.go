@@ -1,0 +1,73 @@
+package offload
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
+)
+
+// root is the folder of all output.
+const root = "output/"
+
+// Origin is the member on which an attempt ran.
+type Origin struct {
+	Member    string
+	Admission uint64 // of a remote worker; 0: it is an ordinary member
+}
+
+// folder returns where the origin's output is stored. Each admission has its own, so that a remote worker can neither
+// replace nor add to the output of another holder of its name.
+func (o Origin) folder() string {
+	name := url.PathEscape(o.Member)
+	if strings.HasPrefix(name, ".") {
+		name = "%2E" + name[1:]
+	}
+	if o.Admission != 0 {
+		return fmt.Sprintf("%s%s/remote-%d/", root, name, o.Admission)
+	}
+	return root + name + "/"
+}
+
+func (o Origin) folderOf(a orrery.AttemptID) string { return o.folder() + a.String() + "/" }
+
+// Policy returns what the member may do in the archive through a server. Each may write its own output. An ordinary
+// member also reads rows and output for its API; a remote worker reads nothing.
+func (o Origin) Policy() archive.Policy {
+	p := archive.Policy{Accept: o.accept, MaxSize: maxObject}
+	if o.Admission == 0 {
+		p.Reads = []string{archive.RowsFolder, root}
+	} else {
+		p.Untrusted = o.Member
+	}
+	return p
+}
+
+// accept checks an object of a [Sender], whose names have no admission: the server adds that.
+func (o Origin) accept(name string, data []byte) (string, error) {
+	own := Origin{Member: o.Member}.folder()
+	rest, ok := strings.CutPrefix(name, own)
+	if !ok {
+		return "", orrery.Errorf(orrery.Forbidden, "write %s: expected a name in %s", check.Quote(name), own)
+	}
+	attempt, file, _ := strings.Cut(rest, "/")
+	s, isRange := parseSpan(file)
+	if isMark := file == droppedName && len(data) == 0; !isAttempt(attempt) || !isRange && !isMark {
+		return "", orrery.Invalidf("write %s: expected ATTEMPT/FROM-TO.gz, or an empty ATTEMPT/%s", check.Quote(name), droppedName)
+	}
+	if isRange && o.Admission != 0 {
+		if _, err := decode(s, data); err != nil {
+			return "", orrery.Invalidf("write %s: not a range of output: %v", name, err)
+		}
+	}
+	return o.folder() + rest, nil
+}
+
+func isAttempt(name string) bool {
+	var a orrery.AttemptID
+	_, err := fmt.Sscanf(name, "%d.%d.%d", &a.Execution, &a.Slot, &a.N)
+	return err == nil && a.String() == name
+}

@@ -1,0 +1,116 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// maxFailuresNamed is how many failed items an explanation names.
+const maxFailuresNamed = 5
+
+// whyItems explains an execution whose items or members take turns.
+func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+	p, counts := api.ProgressOf(r), r.GetProgress()
+	if p.Total == 0 {
+		return "It succeeded with nothing to do: its list is empty.", rule{}
+	}
+	parts := []string{capitalize(p.Text) + "."}
+	if names := p.NameFailures(maxFailuresNamed); names != "" {
+		parts, decided = append(parts, "Failed: "+names+"."), retriesRule(job)
+	}
+	reason := orrery.Reason(cmp.Or(r.GetCancelling(), r.GetReason()))
+	switch {
+	case r.GetCancelling() != "" || reason == orrery.ReasonDeadline || reason == orrery.ReasonDeleted:
+		parts, decided = append(parts, "It was stopped"+because(string(reason), "")+"."), ruleForReason(reason, job)
+	case counts.GetStopped():
+		parts, decided = append(parts, fmt.Sprintf("No more %ss were started after %s.", p.Of, check.Plural(max(job.StopAfter, 1), "failure"))), stopAfterRule(job)
+	case counts.GetHeld() != "" && p.Waiting > 0:
+		parts, decided = append(parts, whyItemsHeld(r)), rule{}
+	case counts.GetDue() > 0:
+		parts, decided = append(parts, fmt.Sprintf("The next %s is waiting for %s.", p.Of, c.lackOfItems(r, job))), rule{}
+	case counts.GetWaiting() > 0:
+		parts, decided = append(parts, fmt.Sprintf("The others wait for their turn: %d at a time.", counts.GetParallel())), parallelRule(job)
+	}
+	if i := slices.IndexFunc(r.GetSlots(), c.silent); i >= 0 {
+		about, _ := c.whySilent(r.GetSlots()[i], job)
+		parts = append(parts, fmt.Sprintf("%s is running%s.", api.ExecutionID(r, i), about))
+	}
+	if orrery.State(r.GetState()) == orrery.StateClosed && p.Succeeded < p.Total && r.GetRepairedBy() == 0 && reason != orrery.ReasonDeleted {
+		parts = append(parts, fmt.Sprintf("To run only the %ss that did not succeed: orrery execution retry %d.", p.Of, r.GetId()))
+	}
+	return strings.Join(parts, " "), decided
+}
+
+func parallelRule(job orrery.Job) rule {
+	if job.Parallel == (orrery.Parallel{}) {
+		return rule{}
+	}
+	return ruleOf("parallel", job.Parallel, false)
+}
+
+func stopAfterRule(job orrery.Job) rule { return ruleOf("stop_after", job.StopAfter, false) }
+
+func whyItemsHeld(r *orrerypb.ExecutionRecord) string {
+	clause := api.DescribeWait(gate.Wait(r.GetProgress().GetHeld()))
+	if pause := r.GetProgress().GetHeldBy(); pause != "" {
+		clause = "the pause " + pause + " holds it"
+	}
+	return "No more start while " + clause + "." + releaseAdvice(r)
+}
+
+// lackOfItems returns what the slots lack whose turn has come, as a noun phrase.
+func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+	if !r.GetProgress().GetItems() {
+		return "its turn on a member that is full, paused or absent"
+	}
+	if short := cmp.Or(c.lacksWorker(c.placement(job)), c.placement(job).Shortfall(c.Members)); short != "" && len(c.Members) > 0 {
+		return "a member: " + short
+	}
+	if len(job.Uses) > 0 || r.GetUnderQuota() {
+		return "a free member, or for its resources"
+	}
+	return "a free member"
+}
+
+// Item explains one item of an execution. The error has code NotFound if there is no such slot.
+func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
+	if slot >= len(r.GetSlots()) {
+		return api.Why{}, orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0", r.GetId(), slot, len(r.GetSlots()))
+	}
+	view, err := c.State.Job(r.GetJobName())
+	if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		return api.Why{}, err
+	}
+	x, s, job := api.Slots(r)[slot], r.GetSlots()[slot], JobThen(view, r)
+	w := api.Why{Execution: x.ID, JobName: x.JobName, State: x.State, Wait: x.Wait, Output: lastLines(s)}
+	var decided rule
+	switch outcome := orrery.Outcome(s.GetOutcome()); {
+	case len(s.GetAttempts()) > 0:
+		w.Text, decided = c.whySlot(r, s, job)
+		w.Text = strings.Join(append([]string{w.Text}, whyRetried(s)...), " ")
+	case outcome == orrery.OutcomeSkipped:
+		w.Text, decided = "It never started"+because(x.Reason, "")+".", stopAfterRule(job)
+	case outcome == orrery.OutcomeLost:
+		w.Text = "It never started: " + s.GetMember() + " was not available when its turn came."
+	case outcome != orrery.OutcomeNone:
+		w.Text, decided = whyUnstarted(r, s, job)
+	case r.GetProgress().GetHeld() != "":
+		w.Text = whyItemsHeld(r)
+	case orrery.State(s.GetState()) == orrery.StateQueued:
+		w.Text, decided = fmt.Sprintf("It is waiting for its turn: %d run at a time, in the order of the list.", r.GetProgress().GetParallel()), parallelRule(job)
+	default:
+		w.Text = "It is waiting for " + c.lackOfItems(r, job) + "."
+	}
+	if w.Text += fmt.Sprintf(" It is the %s %s of execution %d.", api.ProgressOf(r).Of, api.ShortItem(x.Item), r.GetId()); view != nil {
+		w.Rule, w.RuleIsDefault = decided.text, decided.isDefault
+	}
+	return w, nil
+}

@@ -1,0 +1,41 @@
+package rehearse
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+func TestItemsTakeTurnsBeforeTheNextJob(t *testing.T) {
+	from := orrery.Each{Name: "customer", From: "list"}
+	for name, c := range map[string]struct {
+		each            orrery.Each
+		parallel, slots int
+		usual           *orrerypb.UsualItems
+		want            time.Duration
+	}{
+		"a list":            {each: orrery.Each{Name: "x", List: []string{"a", "b", "c", "d", "e"}}, parallel: 2, slots: 8, want: 30 * time.Minute},
+		"few slots":         {each: orrery.Each{Shards: 12}, slots: 3, want: 40 * time.Minute},
+		"an empty list":     {each: orrery.Each{Name: "x"}, slots: 8},
+		"an unknown list":   {each: from, slots: 8, want: 10 * time.Minute},
+		"the latest length": {each: from, parallel: 4, slots: 8, usual: &orrerypb.UsualItems{Count: 100, MeanNs: int64(time.Minute)}, want: 25 * time.Minute},
+	} {
+		r := hours(3, 1, c.slots,
+			job("invoice", "0 13 * * *", 10*time.Minute, func(j *orrery.Job) { j.Each, j.Parallel.N = c.each, c.parallel }),
+			job("close", "", time.Minute, func(j *orrery.Job) { j.Needs = []orrery.Need{{Job: "invoice"}} }))
+		if r.Jobs[0].Items = c.usual; c.usual != nil {
+			r.Jobs[0].Succeeded = &orrerypb.Spans{First: 77, Counts: []byte{100}} // of whole runs
+		}
+		var closes []time.Duration
+		r.Watch = func(run RunResult) {
+			if run.Job == "close" {
+				closes = append(closes, run.Started.Sub(noon.Add(time.Hour)).Round(time.Minute))
+			}
+		}
+		if _, err := r.Run(1, nil); err != nil || len(closes) != 1 || closes[0] != c.want {
+			t.Errorf("%s: the next job starts after %v, want %v; %v", name, closes, c.want, err)
+		}
+	}
+}

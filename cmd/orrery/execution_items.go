@@ -1,0 +1,202 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+)
+
+func executionItemsCommand() *cobra.Command {
+	s := outputFlags{withCSV: true}
+	var states string
+	cmd := withExecution(&cobra.Command{
+		Use:     "items JOB | [JOB] ID",
+		Short:   "List the items or members of an execution, failed ones first",
+		Long:    "List the items of an execution, or else its members. Failed ones come first. JOB alone selects the job's\nlatest execution.",
+		Example: "  orrery execution items invoice\n  orrery execution items 17 --state failed,lost -o csv",
+	}, byJob, func(cmd *cobra.Command, c *client.Client, _, id string) error {
+		fetch := func(ctx context.Context) ([]api.Execution, error) { return c.Items(ctx, id, states) }
+		if s.format != "csv" {
+			return show(cmd, s, fetch, itemTable)
+		}
+		if s.watch {
+			return errWatchedCSV
+		}
+		items, err := fetch(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return printer.WriteCSV(cmd.OutOrStdout(), executionCSV(items))
+	})
+	s.addFlags(cmd, true)
+	cmd.Flags().StringVar(&states, "state", "", "filter by state, comma-separated: "+strings.Join(executionStates, ", "))
+	return cmd
+}
+
+func itemTable(all []api.Execution) printer.Table {
+	t := printer.Table{Columns: []string{"ID", "ITEM", "STATE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "WHY"}, Optional: []string{"ATTEMPT", "STARTED"}}
+	for _, x := range all {
+		why := x.WaitsFor
+		if x.Closed() && x.Reason != "" {
+			why = x.Ending()
+		}
+		t.Add(x.ID, orDash(api.ShortItem(x.Item)), x.State, x.StartedAt, tookCell(x), orDash(x.NodeName), x.Attempt, orDash(why))
+	}
+	return t.WithoutEmpty("ITEM", "WHY")
+}
+
+// itemsCell returns the progress of an execution with items for a table: "9/12, 3 failed".
+func itemsCell(x api.Execution) string {
+	switch p := x.Progress; {
+	case p == nil:
+		return "-"
+	case p.Failed > 0:
+		return fmt.Sprintf("%d/%d, %d failed", p.Succeeded, p.Total, p.Failed)
+	default:
+		return fmt.Sprintf("%d/%d", p.Succeeded, p.Total)
+	}
+}
+
+// withItem is withExecution for a command that --item can point at one item of the execution.
+func withItem(cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client, job, id string) error) *cobra.Command {
+	item := cmd.Flags().String("item", "", "select the item of this `name`, of a job with each")
+	return withExecution(cmd, byJob, func(cmd *cobra.Command, c *client.Client, job, id string) (err error) {
+		if cmd.Flags().Changed("item") {
+			if id, err = findItem(cmd.Context(), c, id, *item); err != nil {
+				return err
+			}
+		}
+		return run(cmd, c, job, id)
+	})
+}
+
+// findItem returns the id of an item of an execution.
+func findItem(ctx context.Context, c *client.Client, id, name string) (string, error) {
+	items, err := c.Items(ctx, id, "")
+	if err != nil {
+		return "", err
+	}
+	if len(items) == 0 || items[0].Item == "" {
+		return "", orrery.Errorf(orrery.NotFound, "execution %s has no items", id)
+	}
+	var names []string
+	for _, x := range items {
+		if x.Item == name {
+			return x.ID, nil
+		}
+		names = append(names, x.Item)
+	}
+	advice := "list them with orrery execution items " + id
+	if repaired := items[0].Repairs; repaired != "" {
+		advice = "it has only those that did not succeed in execution " + repaired
+	} else if near := orrery.Nearest(name, names); near != "" {
+		advice = "did you mean " + near + "?"
+	}
+	return "", orrery.Errorf(orrery.NotFound, "execution %s has no item %q; %s", id, name, advice)
+}
+
+// hasItems reports whether id is an execution with items. It leaves errors to the request that follows.
+func hasItems(ctx context.Context, c *client.Client, job, id string) bool {
+	x, _ := c.Execution(ctx, job, id)
+	return x.HasItems()
+}
+
+// showOutput prints the output of an execution so far, or that of its items in their order.
+func showOutput(cmd *cobra.Command, c *client.Client, job, id string) error {
+	ctx := cmd.Context()
+	if err := c.Output(ctx, job, id, cmd.OutOrStdout()); orrery.CodeOf(err) != orrery.Invalid || !hasItems(ctx, c, job, id) {
+		return err
+	}
+	items, err := c.Items(ctx, id, "")
+	slices.SortFunc(items, compareIDs)
+	var missing gaps
+	defer missing.print(cmd.ErrOrStderr())
+	for _, x := range items {
+		if x.Attempt == 0 {
+			continue
+		}
+		printItemHeading(cmd.ErrOrStderr(), x.Item)
+		switch err := c.Output(ctx, job, x.ID, cmd.OutOrStdout()); {
+		case err == nil:
+		case ctx.Err() == nil && (orrery.CodeOf(err) == orrery.NotFound || orrery.CodeOf(err) == orrery.Unavailable):
+			missing.add(x, err.Error()) // one member losing output must not hide the others'
+		default:
+			return err
+		}
+	}
+	if missing.count > 0 {
+		return exitError{exitFailed, errors.New("the output is incomplete")}
+	}
+	return err
+}
+
+// compareIDs orders parts by their execution, and then by their slot.
+func compareIDs(x, y api.Execution) int {
+	return cmp.Or(cmp.Compare(x.Group, y.Group), cmp.Compare(len(x.ID), len(y.ID)), cmp.Compare(x.ID, y.ID))
+}
+
+func printItemHeading(w io.Writer, item string) {
+	fmt.Fprintf(w, "for %s:\n", printer.Plain(api.ShortItem(item)))
+}
+
+const (
+	progressLogInterval = 5 * time.Second // between lines of progress, without a terminal
+	progressBarWidth    = 24              // characters; the counts follow in the same line
+)
+
+// waitForItems shows the progress of an execution with items until it ends, and names the first items that fail. Their
+// outputs would scroll the failures away, so they are left to execution logs.
+func waitForItems(cmd *cobra.Command, c *client.Client, job, id string) error {
+	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
+	bar, named := printer.NewProgress(stderr, progressLogInterval), map[string]bool{}
+	defer bar.Hide()
+	for {
+		x, err := c.Execution(ctx, job, id)
+		if err != nil {
+			bar.Hide()
+			return explainWaitError(cmd, c, job, id, err)
+		}
+		p := cmp.Or(x.Progress, &api.Progress{}) // a restore may have taken it back
+		for _, f := range p.Failures {
+			if !named[f.ID] {
+				named[f.ID] = true
+				bar.Hide()
+				fmt.Fprintln(stderr, printer.Plain(fmt.Sprintf("%s %s (%s) failed: %s", p.Of, f.Name, f.ID, f.Ending)))
+			}
+		}
+		switch {
+		case x.Closed():
+			bar.Hide()
+			end, err := c.Wait(ctx, job, id)
+			if err != nil {
+				return explainWaitError(cmd, c, job, id, err)
+			}
+			return reportOutcome(cmd, end)
+		case x.WaitsFor != "":
+			bar.Printf("%s; %s", p.Text, printer.Plain(x.WaitsFor))
+		case printer.Terminal(stderr) != nil:
+			done := progressBarWidth * p.Ended() / max(p.Total, 1)
+			bar.Printf("%s%s %s", strings.Repeat("█", done), strings.Repeat("░", progressBarWidth-done), p.Text)
+		default:
+			bar.Printf("%s", p.Text)
+		}
+		select {
+		case <-ctx.Done(): // the next request fails
+		case <-time.After(pollInterval):
+		}
+	}
+}

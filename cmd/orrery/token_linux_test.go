@@ -1,0 +1,37 @@
+package main
+
+import (
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+func TestCommandsShowARemoteWorkerAndItsToken_long(t *testing.T) {
+	g := newGuarded(t)
+	token, err := g.try("", "token create berlin --role worker --tag site=berlin", 0, "connect-token-file: ", "jobs of any scope that name one of these tags: site=berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	worker := exec.CommandContext(t.Context(), g.program, "agent", "--node-name", "till", "--data-dir", "data", "--connect", g.url, "--connect-token", strings.TrimSpace(token))
+	worker.Dir, worker.Cancel = t.TempDir(), func() error { return worker.Process.Signal(syscall.SIGTERM) }
+	if err := worker.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = worker.Wait() }) // it fails once it is removed
+	g.until("member list", `till +remote +alive .* \* .*site=berlin`)
+	g.do("token list", `berlin +\* +worker .*site=berlin +1\n`)
+	g.do("recording") // which does not ask the worker
+	g.do("token delete berlin", "keep getting jobs: till")
+	g.do("member delete till", "deleted till")
+}
+
+func TestAWorkersConfigurationLacksTheAdminsToken(t *testing.T) {
+	var steps strings.Builder
+	printWorkerSteps(&steps, api.Token{}, "https://x:secret@ops.example.com/orrery")
+	if !strings.Contains(steps.String(), "connect: https://ops.example.com/orrery\n") {
+		t.Error(steps.String())
+	}
+}

@@ -1,0 +1,191 @@
+package reference
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Item is what one part of a run is for: an element of its list, or one of its members. A repair keeps it.
+type Item struct {
+	Index, Total int
+	Text         string // "" for a member
+
+	key string // of its results; "" for a member
+}
+
+// maxItems is the length of the longest list.
+const maxItems = 1024
+
+// hasItems reports whether the parts of a run are items, each of which is placed by itself.
+func (r *Run) hasItems() bool { return r.Def.Each.Given() }
+
+// TakesTurns reports whether the parts of a run start one after the other, as far as parallel and stop_after say.
+func (r *Run) TakesTurns() bool { return r.hasItems() || r.Def.Parallel.N > 0 || r.Def.StopAfter > 0 }
+
+// items returns the items of a run. A repair has those that did not succeed, whatever the list would be now.
+func (r *Run) items() (all []Item, err error) {
+	values, err := r.Values()
+	if err != nil {
+		return nil, err
+	}
+	if r.repairsItems() {
+		return r.again, nil
+	}
+	texts := slices.Clone(r.Def.Each.Items)
+	for i := range r.Def.Each.Shards {
+		texts = append(texts, strconv.Itoa(i))
+	}
+	if from := r.Def.Each.From; from != "" {
+		list, isParam := values[from]
+		if !isParam {
+			list = r.handed(from)
+		}
+		if texts, err = readList(list); err != nil {
+			return nil, err
+		}
+	}
+	distinct := len(slices.Compact(slices.Sorted(slices.Values(texts)))) == len(texts)
+	for i, text := range texts {
+		if all = append(all, Item{i, len(texts), text, text}); !distinct {
+			all[i].key = strconv.Itoa(i)
+		}
+	}
+	return all, nil
+}
+
+func (r *Run) repairsItems() bool { return len(r.again) > 0 && r.again[0].key != "" }
+
+// readList reads a JSON list of strings and numbers.
+func readList(text string) (texts []string, err error) {
+	var list []json.RawMessage
+	if json.Unmarshal([]byte(text), &list) != nil || list == nil || len(list) > maxItems {
+		return nil, fmt.Errorf("%.40q is not a list of up to %d items", text, maxItems)
+	}
+	for _, item := range list {
+		texts = append(texts, strings.Trim(string(item), `"`))
+	}
+	return texts, nil
+}
+
+// LacksItems reports whether a run has nothing to start: its list is empty, or is none. It ends when it would get its first member.
+func (r *Run) LacksItems() bool {
+	if !r.hasItems() {
+		return false
+	}
+	items, _ := r.items()
+	return len(items) == 0
+}
+
+func (s *Scheduler) endWithoutItems(r *Run) {
+	if _, err := r.items(); err != nil {
+		s.close(r, Failed, "parameters")
+	} else {
+		s.close(r, Succeeded, "")
+	}
+}
+
+// addParts gives a run a part for each item, or else for each of some members. All wait for their turn.
+func (r *Run) addParts(members []string) {
+	items := r.again
+	if r.hasItems() != r.repairsItems() { // its job has gained or lost each since the run that it repairs
+		items, r.carried = nil, nil
+	}
+	if r.hasItems() {
+		items, _ = r.items() // see LacksItems
+		members = make([]string, len(items))
+	}
+	for i, m := range members {
+		p := &Part{Run: r, Member: m, State: Pending, Item: Item{Index: i, Total: len(members)}}
+		if r.Parts = append(r.Parts, p); i < len(items) {
+			p.Item = items[i]
+		}
+	}
+}
+
+// width returns how many of a total of parts may have their turn at once.
+func (v *Version) width(total int) int {
+	switch p := v.Parallel; {
+	case p.Percent:
+		return max(1, total*p.N/100)
+	case p.N > 0:
+		return min(p.N, total)
+	}
+	return total
+}
+
+// StartsWith returns how many attempts a run gets with its start on some members, at least one.
+func (r *Run) StartsWith(members int) int {
+	if r.hasItems() {
+		return 1
+	}
+	return max(1, r.Def.width(members))
+}
+
+// giveTurns lets the next parts of a run look for members. A part keeps its turn until it ends, also during a back-off.
+// After stop_after failures, those that have not started are skipped.
+func (s *Scheduler) giveTurns(r *Run) {
+	if r.stopping != "" || r.Job.deleted || len(r.Parts) == 0 {
+		return
+	}
+	failed := len(where(r.Parts, func(p *Part) bool { return p.State == Ended && (p.outcome == Failed || p.outcome == Lost) }))
+	free := r.Def.width(r.Parts[0].Total) - len(where(r.Parts, func(p *Part) bool { return p.State <= Idle }))
+	for _, p := range r.Parts {
+		switch {
+		case r.Def.StopAfter > 0 && failed >= r.Def.StopAfter && p.unstarted():
+			p.State, p.outcome = Ended, Skipped
+		case p.State == Pending && free > 0:
+			p.State, p.retryAt, p.retryBy, free = Idle, s.Now, s.Now, free-1
+		}
+	}
+}
+
+// unstarted reports whether a part still waits for its first attempt.
+func (p *Part) unstarted() bool { return p.N == 0 && p.waits() }
+
+func (p *Part) waits() bool { return p.State == Idle || p.State == Pending }
+
+// Holds reports whether a run waits for other jobs or is held, or its parts that have not started are. A user may release it.
+func (s *Scheduler) Holds(r *Run) bool {
+	return r.Phase <= Held || slices.ContainsFunc(r.Parts, s.holdsPart)
+}
+
+// holdsPart reports whether a part must not start, as its run could not now. Retries go on.
+func (s *Scheduler) holdsPart(p *Part) bool {
+	return p.unstarted() && p.Run.TakesTurns() && s.mustHold(p.Run)
+}
+
+// givesWay reports whether a claim for slots comes after those of other runs of its priority, so that a long list
+// cannot keep them waiting.
+func (c claim) givesWay() bool {
+	return c.Part != nil && c.Part.N == 0 && c.Run.hasItems() && c.Run.Def.Uses == nil && len(c.Run.busyMembers()) > 0
+}
+
+// absenceStep says when a part is given up whose member is not there at its turn. A retry waits for the longest back-off too.
+func (s *Scheduler) absenceStep(p *Part) Step {
+	patience := s.misfireAfter()
+	if p.N > 0 {
+		patience = max(patience, p.Run.Def.Backoff.Max)
+	}
+	return Step{Subject{Kind: Strand, Job: p.Run.Job, Run: p.Run, Part: p}, p.retryAt + patience, p.retryBy + patience + 2*s.heartbeat()}
+}
+
+// GiveUp ends a part whose member was not there at its turn. It fails if the member could run it.
+func (s *Scheduler) GiveUp(p *Part) (err error) {
+	defer s.settle(p.Run.Job)
+	if p.Run.hasItems() {
+		return errors.New("an item waits for any member")
+	}
+	switch m := s.member(p.Member); {
+	case s.holdsPart(p):
+		err = errors.New("it was held")
+	case !m.Faulty && s.matches(p.Run, m) && !s.memberPaused(m, s.Now) && max(s.lastPauseEnd(m), s.redefined) < s.Now-2*s.heartbeat():
+		err = errors.New("it could run there")
+	}
+	s.endPart(p, cmp.Or(p.outcome, Lost), "")
+	return err
+}

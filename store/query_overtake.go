@@ -1,0 +1,60 @@
+package store
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Yields reports whether the due times of a job are decided late while the servers are overloaded: it makes calls, and
+// has no priority above the default. All other jobs overtake those.
+func Yields(executor string, priority int) bool { return priority <= 0 && orrery.IsCall(executor) }
+
+// DuePosition is a place in the order of due jobs. The zero value is before the first.
+type DuePosition string
+
+// Bounds of one search for jobs that overtake: about 10 ms, and a quarter of an entry.
+const (
+	overtakeExamines = 4096
+	overtakeFinds    = orrery.MaxFires / 4
+)
+
+var jobPriority = fieldOf((*orrerypb.Job)(nil), "priority")
+
+// Overtaking returns due jobs that do not yield, from behind both the first page of [State.Due] with that limit and a
+// position. It examines a bounded number, and returns the position from which to go on.
+func (s *State) Overtaking(now time.Time, limit int, from DuePosition) (due []DueJob, next DuePosition) {
+	until, examined := now.UnixNano(), 0
+	s.kv.view(func(t *tx) {
+		t.scan(dueSpace, "", func(key, _ string) bool {
+			if timeOf(dueSpace, key) <= until {
+				limit, from = limit-1, max(from, DuePosition(key))
+				return limit > 0
+			}
+			return false
+		})
+		if next = from; limit > 0 {
+			next = "" // the page has all that is due
+			return
+		}
+		t.scan(dueSpace, string(from)+"\x00", func(key, _ string) bool {
+			if timeOf(dueSpace, key) > until {
+				return false
+			}
+			if uid := lastNumber(key); !yields(t, uid) {
+				due = append(due, s.dueJob(t, uid))
+			}
+			next, examined = DuePosition(key), examined+1
+			return examined < overtakeExamines && len(due) < overtakeFinds
+		})
+	})
+	return due, next
+}
+
+func yields(t *tx, uid uint64) bool {
+	state, _ := t.get(jobKey(uid))
+	record, _ := t.get(defKey(uid, peekNumber(state, stateVersion)))
+	job := peekBytes(record, recordJob)
+	return Yields(peekBytes(job, jobExecutor), int(int64(peekNumber(job, jobPriority))))
+}

@@ -1,0 +1,272 @@
+package store
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// An execution usually has its slots in its record. One with a Progress may have a thousand, so while it is open each is a
+// record of its own, and the execution only counts them: the end of an attempt reads and writes one slot. Whatever else
+// grows with their number is on its shelf. When it closes, all return to its record.
+
+// storedSlot is a slot with a record of its own, within a transaction.
+type storedSlot struct {
+	*orrerypb.SlotRecord
+	number  int
+	counted slotCount // its contribution to the Progress
+	timer   indexKey  // zero: none
+	dirty   bool
+}
+
+// slotCount is what the counts of a Progress depend on.
+type slotCount struct {
+	state             orrery.State
+	outcome           orrery.Outcome
+	started, orphaned bool
+}
+
+func countOf(slot *orrerypb.SlotRecord) slotCount {
+	return slotCount{orrery.State(slot.State), orrery.Outcome(slot.Outcome), slot.N > 0, IsOrphaned(slot)}
+}
+
+// addTo counts a slot in a Progress, or with -1 takes it out.
+func (s slotCount) addTo(p *orrerypb.Progress, sign int) {
+	by := uint32(sign)
+	switch {
+	case s.state == orrery.StateQueued:
+		p.Waiting += by
+	case s.state == orrery.StateRunning:
+		p.Running += by
+	case s.state == orrery.StateBackoff && s.started:
+		p.Backoff += by
+	case s.state == orrery.StateBackoff:
+		p.Due += by
+	case s.outcome == orrery.OutcomeSucceeded:
+		p.Succeeded += by
+	case s.outcome == orrery.OutcomeLost, s.outcome == orrery.OutcomeFailed && s.started:
+		p.Failed += by
+	case s.started:
+		p.Cancelled += by
+	default:
+		p.Unstarted += by
+	}
+	if s.started {
+		p.Started += by
+	}
+	if s.orphaned {
+		p.Orphaned += by
+	}
+}
+
+// countSlots returns how many slots an execution has.
+func countSlots(x *orrerypb.ExecutionRecord) int {
+	return max(len(x.Slots), int(x.Progress.GetSlots()))
+}
+
+// hasSlots reports whether an execution has got its members.
+func hasSlots(x *orrerypb.ExecutionRecord) bool { return countSlots(x) > 0 }
+
+// slotsApart reports whether the slots of an execution are missing from this record of it.
+func slotsApart(x *orrerypb.ExecutionRecord) bool { return len(x.Slots) < countSlots(x) }
+
+func slotPrefix(id uint64) string     { return slotSpace + number(id) + "/" }
+func slotKey(id uint64, i int) string { return slotPrefix(id) + number(uint64(i)) }
+func shelfKey(id uint64) string       { return shelfSpace + number(id) }
+
+func loadSlot(t *tx, id uint64, i int) *orrerypb.SlotRecord {
+	return load[orrerypb.SlotRecord](t, slotKey(id, i))
+}
+
+// whole completes a stored execution with its slots and its shelf, and returns it. x may be nil.
+func whole(t *tx, x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
+	if x == nil || !slotsApart(x) {
+		return x
+	}
+	for i := range int(x.Progress.Slots) {
+		x.Slots = append(x.Slots, loadSlot(t, x.Id, i))
+	}
+	unshelve(t, x)
+	return x
+}
+
+// decodeBrief decodes a stored execution for a list: without what grows with its items, which it does not even decode.
+func decodeBrief(record string) *orrerypb.ExecutionRecord {
+	if peekBytes(record, executionProgress) != "" || peekBytes(peekBytes(record, executionRerun), itemText) != "" {
+		var kept strings.Builder
+		for rest := record; rest != ""; {
+			f, next := nextField(rest)
+			if f.at != executionSlots && f.at != executionRerun && f.at != executionCarried {
+				kept.WriteString(rest[:len(rest)-len(next)])
+			}
+			rest = next
+		}
+		record = kept.String()
+	}
+	x := new(orrerypb.ExecutionRecord)
+	decode(record, x)
+	return x
+}
+
+// slot returns a slot of an execution. After changing it, call [transaction.saveSlot].
+func (c *transaction) slot(x *execution, i int) *orrerypb.SlotRecord {
+	if !slotsApart(x.ExecutionRecord) {
+		return x.Slots[i]
+	}
+	if x.stored[i] == nil {
+		slot := loadSlot(c.t, x.Id, i)
+		x.keep(&storedSlot{SlotRecord: slot, number: i, counted: countOf(slot), timer: backoffTimer(x.ExecutionRecord, i, slot)})
+	}
+	return x.stored[i].SlotRecord
+}
+
+func (x *execution) keep(s *storedSlot) {
+	if x.stored == nil {
+		x.stored = map[int]*storedSlot{}
+	}
+	x.stored[s.number] = s
+}
+
+// slots returns all slots of an execution. It is for what happens once to an execution, not once to each slot.
+func (c *transaction) slots(x *execution) []*orrerypb.SlotRecord {
+	if !slotsApart(x.ExecutionRecord) {
+		return x.Slots
+	}
+	all := make([]*orrerypb.SlotRecord, x.Progress.Slots)
+	for i := range all {
+		all[i] = c.slot(x, i)
+	}
+	return all
+}
+
+// saveSlot updates the counts and the timer of a slot that has a record of its own, and schedules that for writing. The
+// execution must be saved as well.
+func (c *transaction) saveSlot(x *execution, i int) {
+	s := x.stored[i]
+	if s == nil {
+		return
+	}
+	s.counted.addTo(x.Progress, -1)
+	s.counted = countOf(s.SlotRecord)
+	s.counted.addTo(x.Progress, 1)
+	if timer := backoffTimer(x.ExecutionRecord, i, s.SlotRecord); timer != s.timer {
+		if s.timer.key != "" {
+			c.t.del(s.timer.key)
+		}
+		if s.timer = timer; timer.key != "" {
+			c.t.put(timer.key, timer.value)
+		}
+	}
+	if !s.dirty {
+		s.dirty, x.dirtySlots = true, append(x.dirtySlots, s)
+	}
+}
+
+// flushSlots writes the saved slots of an execution.
+func (c *transaction) flushSlots(x *execution) {
+	for _, s := range x.dirtySlots {
+		s.dirty = false
+		c.t.put(slotKey(x.Id, s.number), encode(s.SlotRecord))
+	}
+	x.dirtySlots = nil
+}
+
+// setApart gives an execution with a new Progress its slots, all waiting for their turn.
+func (c *transaction) setApart(x *execution, slots []*orrerypb.SlotRecord) {
+	x.Progress.Slots, x.Progress.Waiting = uint32(len(slots)), uint32(len(slots))
+	for i, slot := range slots {
+		x.keep(&storedSlot{SlotRecord: slot, number: i})
+		c.saveSlot(x, i)
+	}
+	shelf := &orrerypb.ExecutionRecord{Members: x.Members, Carried: x.Carried}
+	if short := withoutLists(&x.def.Job, x.Parents); short != nil {
+		shelf.Parents, x.Parents = x.Parents, short
+	}
+	if x.Members, x.Carried = nil, nil; proto.Size(shelf) > 0 {
+		c.t.put(shelfKey(x.Id), encode(shelf))
+	}
+}
+
+// withoutLists returns parents without the long lists that no attempt of a job needs, or nil if they have none.
+func withoutLists(job *orrery.Job, parents []*orrerypb.Parent) (short []*orrerypb.Parent) {
+	for i, p := range parents {
+		results := maps.Clone(p.Results)
+		maps.DeleteFunc(results, func(name, text string) bool {
+			return len(text) > orrery.MaxValueBytes && !orrery.TakesResult(*job, p.Job, name)
+		})
+		if len(results) == len(p.Results) && len(p.LeftOut) == 0 {
+			continue
+		}
+		if short == nil {
+			short = slices.Clone(parents)
+		}
+		short[i] = proto.CloneOf(p)
+		short[i].Results, short[i].LeftOut = results, nil
+	}
+	return short
+}
+
+func unshelve(t *tx, x *orrerypb.ExecutionRecord) {
+	if shelf := load[orrerypb.ExecutionRecord](t, shelfKey(x.Id)); shelf != nil {
+		if x.Members, x.Carried = shelf.Members, shelf.Carried; shelf.Parents != nil {
+			x.Parents = shelf.Parents
+		}
+	}
+}
+
+// gather returns the slots and the shelf of a closing execution to its record.
+func (c *transaction) gather(x *execution) {
+	x.Slots, x.stored, x.dirtySlots = c.slots(x), nil, nil
+	for i := range x.Slots {
+		c.t.del(slotKey(x.Id, i))
+	}
+	unshelve(c.t, x.ExecutionRecord)
+	c.t.del(shelfKey(x.Id))
+}
+
+// The whole record of an execution must fit a message, with room to spare.
+const (
+	maxSlotsBytes  = 1 << 20   // of its slots, without their items and results
+	maxResultBytes = 512 << 10 // of their results
+)
+
+// boundLate cuts a late result, which counts for nothing, down to a part of its slot's share of the record.
+func boundLate(p *orrerypb.Progress, a *orrerypb.AttemptRecord) {
+	if share := maxSlotsBytes / int(p.Slots) / attemptsKept; proto.Size(a.Result) > share {
+		a.Result = withResults(a.Result, nil)
+		if cut := len(a.Result.Output) - share; cut > 0 {
+			a.Result.Output, a.Result.Truncated = a.Result.Output[cut:], true
+		}
+	}
+}
+
+// bound cuts a slot whose attempt has ended down to its share of the record. The spools have all attempts with their
+// output. final says that no attempt follows, so that its results count.
+func bound(p *orrerypb.Progress, slot *orrerypb.SlotRecord, final bool) {
+	last := lastAttempt(slot)
+	results := proto.Size(&orrerypb.Values{Plain: last.Result.GetResults(), Sealed: slot.Handed.GetSealed()})
+	fits := p.ResultBytes+uint64(results) <= maxResultBytes
+	switch {
+	case results == 0:
+	case final && fits:
+		p.ResultBytes += uint64(results)
+	case final || results > maxResultBytes/int(p.Slots):
+		last.Result, slot.Handed, slot.ResultsCut, results = withResults(last.Result, nil), nil, true, 0
+	}
+	surplus := func() int { return proto.Size(slot) - proto.Size(slot.Item) - results - maxSlotsBytes/int(p.Slots) }
+	for len(slot.Attempts) > 1 && surplus() > 0 {
+		slot.Attempts = slot.Attempts[1:]
+	}
+	if h := slot.Handed; h != nil && surplus() > 0 {
+		h.Output, h.Stdout, h.Cut = nil, nil, true
+	}
+	if cut := min(surplus(), len(last.Result.GetOutput())); cut > 0 {
+		last.Result = proto.CloneOf(last.Result) // the entry must not be modified
+		last.Result.Output, last.Result.Truncated = last.Result.Output[cut:], true
+	}
+}

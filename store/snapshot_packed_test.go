@@ -1,0 +1,51 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+func TestALargeStateIsPackedOnceAllServersReadThat(t *testing.T) {
+	s := newState(t)
+	s.kv.update(func(t *tx) {
+		for i := range uint64(packedFrom) {
+			t.put(dueKey(int64(i), i), "")
+		}
+	})
+	s.meta.Version = versionPacked - 1
+	plain := written(s, pieceWritten)
+	if !bytes.Contains(plain, []byte(dueKey(7, 7))) {
+		t.Error("it is packed for a cluster in which a server may not read that")
+	}
+	s.meta.Version = versionPacked
+	packed := written(s, pieceWritten)
+	var copied bytes.Buffer
+	if err := Rewrite(&copied, bytes.NewReader(packed), func([]byte, protoreflect.MessageDescriptor) {}); err != nil {
+		t.Fatal(err)
+	}
+	for what, snapshot := range map[string][]byte{"snapshot": packed, "copy": copied.Bytes()} {
+		restored := newState(t)
+		if err := restored.Restore(bytes.NewReader(snapshot)); err != nil || restored.Hash() != s.Hash() || len(snapshot) > len(plain)/2 {
+			t.Errorf("the %s of %d bytes, from %d, has hash %x, want %x: %v", what, len(snapshot), len(plain), restored.Hash(), s.Hash(), err)
+		}
+	}
+}
+
+func TestADamagedPackedChunkIsRefused(t *testing.T) {
+	header := appendFrame(nil, frameHeader, marshal(&orrerypb.SnapshotHeader{Format: formatPacked}))
+	for chunk, want := range map[string]string{
+		"\x09abc": "invalid chunk",
+		string(binary.AppendUvarint(nil, maxFrame+1)): "chunk is longer than",
+	} {
+		err := newState(t).Restore(bytes.NewReader(appendFrame(bytes.Clone(header), frameChunk, []byte(chunk))))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", chunk, err, want)
+		}
+	}
+}

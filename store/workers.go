@@ -1,0 +1,189 @@
+package store
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A token admits remote workers. Each then has a key of its own, which outlives the token.
+//
+//	unknown ──admit──▶ member ──remove──▶ removed ──admit, with another key──▶ member, under a new admission
+
+// removedKept is how many removed workers are remembered, the latest ones. The key of an earlier one is merely unknown.
+const removedKept = orrery.MaxRemoteWorkers
+
+// KnowsWorkers reports whether a state of that version can have remote workers and their tokens.
+func KnowsWorkers(version uint32) bool { return version >= versionWorkers }
+
+// Workers returns the remote worker with a name, or all by name if that is "". Removed ones are included.
+func (s *State) Workers(name string) (found []*orrerypb.WorkerRecord) {
+	s.kv.view(func(t *tx) { found = findWorkers(t, name) })
+	return found
+}
+
+func findWorkers(t *tx, name string) (found []*orrerypb.WorkerRecord) {
+	if name == "" {
+		t.scan(workerSpace, "", func(_, value string) bool {
+			w := new(orrerypb.WorkerRecord)
+			decode(value, w)
+			found = append(found, w)
+			return true
+		})
+	} else if w := loadWorker(t, name); w != nil {
+		found = append(found, w)
+	}
+	return found
+}
+
+func loadWorker(t *tx, name string) *orrerypb.WorkerRecord {
+	return load[orrerypb.WorkerRecord](t, workerKey(name))
+}
+
+func putWorker(t *tx, w *orrerypb.WorkerRecord) { t.put(workerKey(w.Name), encode(w)) }
+
+// isMember reports whether a worker exists and was not removed.
+func isMember(w *orrerypb.WorkerRecord) bool { return w != nil && w.RemovedNs == 0 }
+
+func (c *transaction) writeWorker(command *orrerypb.WriteWorker) *orrerypb.Answer {
+	if request := command.GetAdmit(); request != nil {
+		return c.admitWorker(request)
+	}
+	return c.removeWorker(command.GetRemove())
+}
+
+func (c *transaction) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
+	token := loadToken(c.t, c.author.GetToken())
+	if c.author.GetWay() != WayToken || !token.GetWorker() {
+		return refuse(orrery.Forbidden, "this token admits no workers: create one with orrery token create NAME --role worker --tag KEY=VALUE")
+	}
+	if err := orrery.CheckMemberName(request.Name); err != nil {
+		return refuse(orrery.Invalid, "node-name %.130q: %v", request.Name, err)
+	}
+	if len(request.KeyHash) != sha256.Size {
+		return refuse(orrery.Invalid, "key: expected the SHA-256 of the worker's key")
+	}
+	owner, taken, byScope := surveyWorkers(c.t, request)
+	f := fillOf(byScope, token.Scope, orrery.MaxRemoteWorkers)
+	switch {
+	case owner != nil && !isMember(owner):
+		return refuse(orrery.Forbidden, "worker %s was removed, and its key is void: to admit this machine again, empty its data-dir", owner.Name)
+	case owner != nil && owner.Name == request.Name:
+		return &orrerypb.Answer{Uid: owner.Admission}
+	case owner != nil:
+		return refuse(orrery.Conflict, "this key belongs to worker %s: use that node-name, or an empty data-dir", owner.Name)
+	case taken || request.NameTaken:
+		return refuse(orrery.Conflict, "the name %[1]s is taken: choose another node-name, or free it with orrery member delete %[1]s", request.Name)
+	case f.all >= f.limit:
+		return refuse(orrery.Conflict, "the cluster has %d remote workers, which is the most it admits; remove one first", f.limit)
+	}
+	if refused := c.checkShare(token.Scope, f, 1, "remote workers", "remove one first"); refused != nil {
+		return refused
+	}
+	c.meta.LastToken++
+	return c.saveWorker(&orrerypb.WorkerRecord{
+		Admission: c.meta.LastToken, Name: request.Name, KeyHash: request.KeyHash, AdmittedNs: c.at,
+		Scope: token.Scope, Tags: token.Tags, Token: token.Id, TokenName: token.Name,
+	}, EventWorkerAdmitted, ActionAdmitWorker)
+}
+
+var (
+	workerKeyHash = fieldOf((*orrerypb.WorkerRecord)(nil), "key_hash")
+	workerScope   = fieldOf((*orrerypb.WorkerRecord)(nil), "scope")
+	workerRemoved = fieldOf((*orrerypb.WorkerRecord)(nil), "removed_ns")
+)
+
+// surveyWorkers returns the worker that has the key of a request, or nil; whether one has its name; and how many each
+// scope has. It decodes no other record, as a thousand workers may apply at once.
+func surveyWorkers(t *tx, request *orrerypb.AdmitWorker) (owner *orrerypb.WorkerRecord, taken bool, byScope map[string]int64) {
+	byScope = map[string]int64{}
+	t.scan(workerSpace, "", func(key, record string) bool {
+		name := key[len(workerSpace):]
+		if peekBytes(record, workerKeyHash) == string(request.KeyHash) {
+			owner = loadWorker(t, name)
+		}
+		if peekNumber(record, workerRemoved) == 0 {
+			taken = taken || strings.EqualFold(name, request.Name) // names become folders of the archive
+			byScope[peekBytes(record, workerScope)]++
+		}
+		return true
+	})
+	return owner, taken, byScope
+}
+
+func (c *transaction) removeWorker(name string) *orrerypb.Answer {
+	w := loadWorker(c.t, name)
+	if !isMember(w) {
+		return refuse(orrery.NotFound, "no remote worker %q", name)
+	}
+	if removed := slices.DeleteFunc(findWorkers(c.t, ""), isMember); len(removed) >= removedKept {
+		oldest := slices.MinFunc(removed, func(a, b *orrerypb.WorkerRecord) int { return cmp.Compare(a.RemovedNs, b.RemovedNs) })
+		c.t.del(workerKey(oldest.Name))
+	}
+	w.RemovedNs = max(c.at, 1)
+	return c.saveWorker(w, EventWorkerRemoved, ActionRemoveMember)
+}
+
+func (c *transaction) saveWorker(w *orrerypb.WorkerRecord, event, action string) *orrerypb.Answer {
+	putWorker(c.t, w)
+	c.emit(&orrerypb.Event{Kind: event, Member: w.Name, Admission: w.Admission, Scope: w.Scope})
+	c.addAudit(&orrerypb.AuditRecord{Action: action, About: w.Name, Scope: w.Scope})
+	return &orrerypb.Answer{Changed: true, Uid: w.Admission}
+}
+
+// permitWorker lets a remote worker book a file that matches a trigger of a job that is meant for it, and nothing else.
+func (c *transaction) permitWorker(command *orrerypb.Command) error {
+	w, request := loadWorker(c.t, c.author.Who), command.GetBook().GetRequest()
+	watches := func(t orrery.Trigger) bool { return t.Kind == orrery.TriggerFile && t.Selects(request.GetSource()) }
+	j := c.jobNamed(request.GetName())
+	if j != nil && (c.s.knobs["worker-books-any-job"] ||
+		slices.ContainsFunc(j.def.Job.Triggers, watches) && wire.ToRemote(w).Takes(c.s.catalog.Placement(&j.def.Job, c.s.Config()))) {
+		return nil
+	}
+	return orrery.Errorf(orrery.NotFound, "no job %q watches this file on worker %s", request.GetName(), w.Name)
+}
+
+// isOwnResult reports whether a result comes from the member that its attempt was assigned to. The fence does not
+// show that: fences are consecutive, so any member can guess one.
+func (c *transaction) isOwnResult(item *orrerypb.FinishItem, a *orrerypb.AttemptRecord) bool {
+	if item.Member == "" || !c.raisedTo(versionWorkers) || c.s.knobs["result-of-any-member"] {
+		return true
+	}
+	return item.Member == a.Member && item.Admission == a.Admission
+}
+
+// workers lists the remote workers of the reader's scopes, and those of the whole cluster. Only members get the hashes.
+func (q query) workers(req *orrerypb.ListWorkersRequest, author *orrerypb.Author, r *orrerypb.Response) {
+	reads := len(q.rights.Where(orrery.RoleRead)) > 0
+	for _, w := range findWorkers(q.t, req.GetName()) {
+		if author != nil {
+			w.KeyHash = nil
+		}
+		if q.sees(w.Scope) || w.Scope == orrery.AllScopes && reads {
+			r.Workers = append(r.Workers, w)
+		}
+	}
+}
+
+// keepWorkers gives a restored state the remote workers of the state that it replaces, so that no removed one returns.
+// An empty cluster takes those of the backup, which the result lists.
+func (s *State) keepWorkers(as Raised) (revived []string) {
+	s.kv.update(func(t *tx) {
+		for _, w := range findWorkers(t, "") {
+			if !as.replacesEmpty() {
+				t.del(workerKey(w.Name))
+			} else if isMember(w) {
+				revived = append(revived, w.Name)
+			}
+		}
+		for _, w := range as.Work.workers {
+			putWorker(t, w)
+		}
+	})
+	return revived
+}
