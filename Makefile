@@ -161,12 +161,12 @@ compose-test: image ## test the cluster of docker-compose.yml: replication, plac
 	.ci/compose-test
 
 FORMER ?= 1879a41 48d6b2b f67f7f8
-# The release with version 6 of the log. One test upgrades through it, so it cannot start from it.
+# The release with version 6 of the log. Some tests upgrade through it, so they cannot start from it.
 SIXTH = f67f7f8
 .PHONY: upgrade-test
 upgrade-test: $(FORMER:%=out/orrery-%) out/orrery-$(SIXTH) ## run the tests named *_upgrade from each release, or from FORMER=COMMIT: a rolling upgrade, and the replay of its logs
 	$(foreach former,$(FORMER),LIVE_FORMER=$(CURDIR)/out/orrery-$(former) LIVE_SIXTH=$(CURDIR)/out/orrery-$(SIXTH) \
-		go test -count=1 -p 1 -run '_upgrade$$' $(if $(filter $(SIXTH),$(former)),-skip Version6Dropped,-skip OfVersion6) $(call packages_with,^func Test.*_upgrade\b) &&) true
+		go test -count=1 -p 1 -run '_upgrade$$' $(if $(filter $(SIXTH),$(former)),-skip ThatVersion6,-skip OfVersion6) $(call packages_with,^func Test.*_upgrade\b) &&) true
 
 out/orrery-%:
 	rm -rf out/former-$* && mkdir -p out/former-$* && git archive $* | tar -x -C out/former-$*

@@ -19,12 +19,9 @@ import (
 )
 
 // TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade upgrades a server to the release with version 6, which refuses a job
-// of its log, and then to this one. LIVE_SIXTH is the executable of that release.
+// of its log, and then to this one.
 func TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade(t *testing.T) {
-	former, sixth := longtest.Former(t), os.Getenv("LIVE_SIXTH")
-	if sixth == "" || former == sixth {
-		t.Fatal("LIVE_FORMER and LIVE_SIXTH must name two releases")
-	}
+	former, sixth := throughSixth(t)
 	for name, backup := range map[string]bool{"from the log": false, "after a backup": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -38,7 +35,9 @@ func TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade(t *testing.T) {
 			}
 			c.call("POST", "/v1/jobs/three/toggle", nil, nil)
 
-			c.exchange(m, sixth)
+			c.stopWithBarriers(m, unlikeAChecksum)
+			m.Upgrade(sixth)
+			c.up()
 			c.eventually("the raise to version 6", func() error {
 				return m.Call(t.Context(), "PUT", "/v1/resources/db", map[string]int{"capacity": 1}, nil)
 			})
@@ -75,6 +74,15 @@ func TestWritesOfAFormerReleaseThatVersion6Dropped_upgrade(t *testing.T) {
 			c.reports()
 		})
 	}
+}
+
+// throughSixth returns the executables of a former release, and of the later one with version 6.
+func throughSixth(t *testing.T) (former, sixth string) {
+	former, sixth = longtest.Former(t), os.Getenv("LIVE_SIXTH")
+	if sixth == "" || former == sixth {
+		t.Fatal("LIVE_FORMER and LIVE_SIXTH must name two releases")
+	}
+	return former, sixth
 }
 
 // jobs lists the jobs by name.
