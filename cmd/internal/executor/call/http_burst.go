@@ -68,10 +68,29 @@ func (t *preparedTransport) RoundTrip(r *http.Request) (response *http.Response,
 	} else if response, err = t.shared.RoundTrip(r); !closedAsIdle(err) {
 		return response, err
 	}
-	if err != nil && !t.shared.DisableKeepAlives && r.Context().Err() == nil && (r.Body == nil || r.Body == http.NoBody) {
-		return t.shared.RoundTrip(r)
+	if err != nil && !t.shared.DisableKeepAlives && r.Context().Err() == nil {
+		if again := rewound(r); again != nil {
+			return t.shared.RoundTrip(again)
+		}
 	}
 	return response, err
+}
+
+// rewound returns a request for sending it again, or nil if its body cannot be read twice.
+func rewound(r *http.Request) *http.Request {
+	if r.Body == nil || r.Body == http.NoBody {
+		return r
+	}
+	if r.GetBody == nil {
+		return nil
+	}
+	body, err := r.GetBody()
+	if err != nil {
+		return nil
+	}
+	again := *r
+	again.Body = body
+	return &again
 }
 
 // closedAsIdle reports whether [http.Transport] has lost a response without a body: it counts the connection as idle before

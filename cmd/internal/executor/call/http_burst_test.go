@@ -1,9 +1,11 @@
 package call
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -40,21 +42,28 @@ func TestAReleasedConnectionStaysOpenUntilAnEmptyResponseIsHandedOver(t *testing
 }
 
 func TestAnIdleTimeoutUnderAnEmptyResponseDoesNotFailTheCall(t *testing.T) {
-	var calls atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if calls.Add(1) > 1 {
-			w.Header().Set("Connection", "close") // so that it cannot happen twice
-		}
-	}))
-	defer server.Close()
-	transport := &preparedTransport{shared: &http.Transport{IdleConnTimeout: time.Nanosecond}}
-	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{
-		PutIdleConn: func(error) { <-t.Context().Done() }, // the response is never handed over
-	})
-	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, server.URL, nil)
-	response, err := transport.RoundTrip(request)
-	if err != nil {
-		t.Fatal(err)
+	for name, body := range map[string]string{"without a body": "", "with one": "a query"} {
+		t.Run(name, func(t *testing.T) {
+			var calls atomic.Int32
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if got, _ := io.ReadAll(r.Body); string(got) != body {
+					t.Errorf("the body is %q, want %q", got, body)
+				}
+				if calls.Add(1) > 1 {
+					w.Header().Set("Connection", "close") // so that it cannot happen twice
+				}
+			}))
+			defer server.Close()
+			transport := &preparedTransport{shared: &http.Transport{IdleConnTimeout: time.Nanosecond}}
+			ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{
+				PutIdleConn: func(error) { <-t.Context().Done() }, // the response is never handed over
+			})
+			request, _ := http.NewRequestWithContext(ctx, http.MethodGet, server.URL, strings.NewReader(body))
+			response, err := transport.RoundTrip(request)
+			if err != nil {
+				t.Fatal(err)
+			}
+			response.Body.Close()
+		})
 	}
-	response.Body.Close()
 }
