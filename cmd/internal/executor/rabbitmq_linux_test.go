@@ -6,79 +6,24 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/rabbitmqtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
-
-// rabbitMQServer starts Debian's RabbitMQ on loopback and returns its address.
-func rabbitMQServer(t *testing.T) string {
-	const program = "/usr/lib/rabbitmq/bin/rabbitmq-server"
-	if _, err := os.Stat(program); err != nil {
-		longtest.Missing(t, "rabbitmq", "apt-get install rabbitmq-server")
-	}
-	dir, at := t.TempDir(), networktest.Address(t)
-	_, port, _ := net.SplitHostPort(at)
-	between, names := networktest.Port(t), networktest.Port(t)
-	env := append(os.Environ(), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+names,
-		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", "RABBITMQ_NODE_PORT="+port, "RABBITMQ_DIST_PORT="+between,
-		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}",
-		"RABBITMQ_MNESIA_BASE="+filepath.Join(dir, "data"), "RABBITMQ_LOGS=-", "RABBITMQ_LOG_BASE="+filepath.Join(dir, "log"), "RABBITMQ_PID_FILE="+filepath.Join(dir, "pid"),
-		"RABBITMQ_ENABLED_PLUGINS_FILE="+filepath.Join(dir, "plugins"), "RABBITMQ_CONFIG_FILE="+filepath.Join(dir, "none"), "RABBITMQ_CONF_ENV_FILE=/dev/null")
-	start := func(args ...string) io.Reader {
-		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Env, cmd.Dir, cmd.SysProcAttr = env, dir, &syscall.SysProcAttr{Setpgid: true}
-		said, err := cmd.StdoutPipe()
-		if err == nil {
-			err = cmd.Start()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-			_ = cmd.Wait()
-		})
-		return said
-	}
-	// Start epmd first: the server would start one that outlives it.
-	start("epmd", "-address", "127.0.0.1", "-port", names)
-	eventually(t, "epmd", func() bool {
-		conn, err := net.Dial("tcp", net.JoinHostPort("127.0.0.1", names))
-		if err == nil {
-			conn.Close()
-		}
-		return err == nil
-	})
-	log := bufio.NewReader(start(program))
-	for said := ""; ; { // over a minute on a busy machine
-		line, err := log.ReadString('\n')
-		if said += line; err != nil {
-			t.Fatalf("the server of RabbitMQ ended: %v\n%s", err, said)
-		}
-		if strings.Contains(line, "started TCP listener") {
-			go func() { _, _ = io.Copy(io.Discard, log) }()
-			return at
-		}
-	}
-}
 
 func TestMessagesToRabbitMQ_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	at := rabbitMQServer(t)
+	url, _ := rabbitmqtest.Start(t)
+	_, at, _ := strings.Cut(strings.TrimSuffix(url, "/"), "@")
 	m, away := newMember(t), networktest.Address(t)
-	url := "amqp://guest:guest@" + at + "/"
 	conn, err := amqp.Dial(url)
 	if err != nil {
 		t.Fatal(err)
