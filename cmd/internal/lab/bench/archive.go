@@ -47,7 +47,7 @@ func (b *Bench) loadArchived(ctx context.Context, r *Result, t periodicLoad, han
 		return err
 	}
 	return b.withCluster(ctx, func(c *cluster) error {
-		return c.underLoad(ctx, &t, func() error {
+		return c.underLoad(ctx, r, &t, func() error {
 			row, err := c.measureLoad(ctx, t)
 			if err != nil {
 				return err

@@ -256,6 +256,8 @@ func (x *chaos) report(ctx context.Context, r *Result, from, to time.Time) {
 	r.note("seed %d: %d faults of %v each", x.Seed, len(x.injected), x.Down)
 	if x.initial.kind == "Dkron" {
 		r.note("Dkron's calls do not include their due time, so each counts for the last due time before it")
+	} else {
+		x.load.sink.noteDoubled(r)
 	}
 }
 

@@ -59,7 +59,7 @@ func (b *Bench) items(ctx context.Context, r *Result) error {
 				return err
 			}
 			others := periodicLoad{jobs: 100, period: time.Second, spread: true}
-			return c.underLoad(ctx, &others, func() error { return c.measureBeside(ctx, r, others, batches[:2]) })
+			return c.underLoad(ctx, r, &others, func() error { return c.measureBeside(ctx, r, others, batches[:2]) })
 		})
 	})
 }

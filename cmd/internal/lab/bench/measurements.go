@@ -42,22 +42,22 @@ func (b *Bench) executions(ctx context.Context, r *Result) error {
 // load measures one load on a new cluster.
 func (b *Bench) load(ctx context.Context, r *Result, t periodicLoad) error {
 	return b.withCluster(ctx, func(c *cluster) error {
-		return c.underLoad(ctx, &t, func() error {
+		return c.underLoad(ctx, r, &t, func() error {
 			row, err := c.measureLoad(ctx, t)
 			r.Rows = append(r.Rows, row)
-			t.sink.noteDoubled(r)
 			return err
 		})
 	})
 }
 
-// underLoad starts a load, waits for the warmup, and calls do.
-func (c *cluster) underLoad(ctx context.Context, t *periodicLoad, do func() error) error {
+// underLoad starts a load, waits for the warmup, and calls do. A doubled call is noted in r.
+func (c *cluster) underLoad(ctx context.Context, r *Result, t *periodicLoad, do func() error) error {
 	s, err := c.bench.listen(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.close()
+	defer s.noteDoubled(r)
 	if t.prepare != nil {
 		if err := t.prepare(c, ctx); err != nil {
 			return err
@@ -152,7 +152,7 @@ func (b *Bench) graceful(ctx context.Context, r *Result) error {
 func (b *Bench) stopLeaders(ctx context.Context, r *Result, how string, end func(context.Context, *live.Member) error) error {
 	return b.withCluster(ctx, func(c *cluster) error {
 		t := periodicLoad{jobs: failoverRate, period: time.Second, spread: true}
-		return c.underLoad(ctx, &t, func() error {
+		return c.underLoad(ctx, r, &t, func() error {
 			if _, _, err := c.put(ctx, t.jobs, t.jobs+b.opts.Idle, idle); err != nil {
 				return err
 			}
@@ -177,7 +177,6 @@ func (b *Bench) stopLeaders(ctx context.Context, r *Result, how string, end func
 				millis("latest p50", quantile(waits, .5)), millis("latest worst", quantile(waits, 1)),
 				count("due", v.due), count("lost", v.missed), count("doubled", t.sink.doubled()), Figure{"for", to.Sub(from).Seconds(), "s"})
 			r.note("gap: from the signal to the first call that was due after it; latest: the worst lateness of calls due in the %v after the signal", aftermath)
-			t.sink.noteDoubled(r)
 			if v.missed > 0 || t.sink.doubled() > 0 {
 				failed = errors.Join(failed, c.keepRecordings(r))
 			}
@@ -253,8 +252,8 @@ const (
 func (b *Bench) recording(ctx context.Context, r *Result) error {
 	return b.eachRate([]int{100, 1_000}, func(rate int) error {
 		load := periodicLoad{jobs: rate, period: time.Second, spread: true}
-		return b.with("recording", "0").withWorker(ctx, load, func(off *worker) error {
-			return b.withWorker(ctx, load, func(on *worker) error {
+		return b.with("recording", "0").withWorker(ctx, r, load, func(off *worker) error {
+			return b.withWorker(ctx, r, load, func(on *worker) error {
 				pair := []*worker{off, on}
 				turns := max(1, int(b.opts.Duration/(turn+settle)))
 				for n := range turns {
@@ -302,12 +301,12 @@ func (w *worker) perExecution() float64 {
 
 // withWorker starts a cluster with a load, pauses its schedule, and calls do. Most missed executions are dropped,
 // because catching up after a pause would take half the CPU time.
-func (b *Bench) withWorker(ctx context.Context, load periodicLoad, do func(*worker) error) error {
+func (b *Bench) withWorker(ctx context.Context, r *Result, load periodicLoad, do func(*worker) error) error {
 	return b.withCluster(ctx, func(c *cluster) error {
 		if err := c.call(ctx, c.leaderURL(ctx), "PUT", "/v1/cluster/config", map[string]string{"misfire_after": "1s"}, nil); err != nil {
 			return err
 		}
-		return c.underLoad(ctx, &load, func() error {
+		return c.underLoad(ctx, r, &load, func() error {
 			w := &worker{cluster: c}
 			if err := w.schedule(ctx, "pause"); err != nil {
 				return err

@@ -88,7 +88,7 @@ func (c *cluster) compareStarts(ctx context.Context, r *Result, trip time.Durati
 // measureStarts adds the start delays of jobs that are each due once a second.
 func (c *cluster) measureStarts(ctx context.Context, r *Result, t periodicLoad) error {
 	t.period, t.spread = time.Second, true
-	return c.underLoad(ctx, &t, func() error {
+	return c.underLoad(ctx, r, &t, func() error {
 		c.bench.opts.Say("%v, for %v", t, c.bench.opts.Duration)
 		from := time.Now()
 		err := sleep(ctx, c.bench.opts.Duration)
