@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -312,6 +313,9 @@ func TestNothingIsLeftBehind_long(t *testing.T) {
 		s.stop(syscall.SIGTERM)
 	})
 	t.Run("a closed terminal while the history runs", func(t *testing.T) {
+		caught := make(chan os.Signal, 1)
+		signal.Notify(caught, syscall.SIGHUP) // if the tests run under nohup, the demo must not inherit that
+		defer signal.Stop(caught)
 		s := launch(t, "--port", "0")
 		s.printed("(Running the last)")
 		s.stop(syscall.SIGHUP)
