@@ -84,7 +84,7 @@ func TestAccessibility_long(t *testing.T) {
 			}
 			b.Look(390, 844, false)
 			if wide := browsertest.JS[int](b, `document.documentElement.scrollWidth - document.documentElement.clientWidth`); wide > 0 {
-				t.Errorf("on a phone the page is %d px too wide", wide)
+				t.Errorf("on a phone the page is %d px too wide: %q", wide, browsertest.JS[[]string](b, beyondTheEdge))
 			}
 		})
 	}

@@ -1,6 +1,6 @@
-// A histogram of due times.
+// A histogram of due times, and the time axis of all charts.
 
-import { s } from "./dom.js";
+import { h, s } from "./dom.js";
 import { clock, fields, plural, when, zone } from "./time.js";
 
 /** @typedef {{at: string, count: number, jobs?: string[]}} Bucket */
@@ -57,4 +57,13 @@ export function ticks(from, to) {
  * @param {Date} to
  */
 export const scale = (from, to) => ticks(from, to).map((at) => ({ at, left: (100 * (at.getTime() - from.getTime())) / (to.getTime() - from.getTime()), text: clock(at, zone.of(), false) }))
-  .filter(({ left }) => left > 2 && left < 98); // others would overflow
+  .filter(({ left }) => left > 2 && left < 98); // others would be pushed into their neighbours
+
+/**
+ * axis centres each label on its place, as far as its ends allow.
+ * @param {readonly {left: number, text: string}[]} marks left is in percent
+ */
+export const axis = (marks) => h("div", { class: "scale" }, marks.map(({ left, text }) => {
+  const half = `${text.length / 2}ch`;
+  return h("span", { style: { left: `clamp(${half}, ${left}%, 100% - ${half})` } }, text);
+}));

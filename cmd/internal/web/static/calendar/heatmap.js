@@ -1,7 +1,7 @@
 // The calendar's views: a heat map of due times by hour with holidays and pauses, the busiest minutes, and the free periods.
 
 import { pauseText } from "../actions.js";
-import { density, scale } from "../density.js";
+import { axis, density, scale } from "../density.js";
 import { h } from "../dom.js";
 import { action, editAddress, empty, grouped, jobAddress, period } from "../parts.js";
 import { addDays, clock, dateName, day, fields, hour, instant, midnight, plural, span, zone } from "../time.js";
@@ -144,7 +144,7 @@ const mostRows = 60;
 /** @param {Upcoming} answer */
 export function chart(answer) {
   const [from, to] = [new Date(answer.from), new Date(answer.to)];
-  return [density({ buckets: answer.buckets, from, to, step: answer.step }), h("div", { class: "scale" }, scale(from, to).filter(({ left }) => left < 98).map(({ left, text }) => h("span", { style: { left: `${left}%` } }, text)))];
+  return [density({ buckets: answer.buckets, from, to, step: answer.step }), axis(scale(from, to))];
 }
 
 /**

@@ -1,5 +1,6 @@
 // Timelines, and an execution's attempts and waits drawn as one.
 
+import { axis } from "../density.js";
 import { h } from "../dom.js";
 import { badge, isBad } from "../parts.js";
 import { instant, plural, span } from "../time.js";
@@ -142,5 +143,5 @@ export function timeline({ label, from, to, rows, scale }) {
         return bar.href ? h("a", { ...props, href: bar.href, tabindex: -1 }, bar.text) : h("span", { ...props, role: "img" }, bar.text);
       })))),
     h("div", { class: "track-row", "aria-hidden": "true" }, h("div", { class: "track-label" }),
-      h("div", { class: "track scale" }, scale.map((mark) => h("span", { style: { left: `${mark.left}%` } }, mark.text)))));
+      axis(scale)));
 }

@@ -2,7 +2,7 @@
 
 import { get } from "../api.js";
 import { kinds } from "../attention.js";
-import { density, scale } from "../density.js";
+import { axis, density, scale } from "../density.js";
 import { h, show } from "../dom.js";
 import { team } from "../navigation.js";
 import { needingAttention } from "../now/attention.js";
@@ -60,7 +60,7 @@ export function open(page) {
       const to = new Date(upcoming.to);
       return [
         density({ buckets: upcoming.buckets, from, to, step: upcoming.step }),
-        h("div", { class: "scale" }, scale(from, to).map(({ left, text }) => h("span", { style: { left: `${left}%` } }, text))),
+        axis(scale(from, to)),
         h("ul", { class: "rows" }, (cluster.overview?.next ?? []).map((due) => h("li", { "data-key": due.job, "data-row": true }, h("a", { href: jobAddress(due.job) }, due.job), h("span", { class: "end" }, dueIn(due.at))))),
         upcoming.total === 0 && empty("Nothing is due within the hour."),
       ];

@@ -2,7 +2,7 @@
 
 import { post } from "../api.js";
 import { cautions, move } from "../calendar/move.js";
-import { scale } from "../density.js";
+import { axis, scale } from "../density.js";
 import { h, s, show } from "../dom.js";
 import { action, jobAddress, reasonText } from "../parts.js";
 import { verdictSentences } from "../phrases.js";
@@ -83,7 +83,7 @@ function load({ from, to }, group, before, what) {
     h("div", { class: "body" }, group.members === 0 ? caption(group) : [
       other && [h("h3", null, `Without the ${what}`), picture(other)],
       other && h("h3", null, `With the ${what}`), picture(group),
-      h("div", { class: "scale" }, scale(new Date(from), new Date(to)).map(({ left, text }) => h("span", { style: { left: `${left}%` } }, text))),
+      axis(scale(new Date(from), new Date(to))),
       h("p", { class: "soft" }, h("i", { class: "busy" }), " in use", group.waiting > 0 && [", ", h("i", { class: "waiting" }), " waiting"], ". ", caption(group))]));
 }
 
