@@ -1,7 +1,6 @@
 // The calendar's views: a heat map of due times by hour with holidays and pauses, the busiest minutes, and the free periods.
 
 import { pauseText } from "../actions.js";
-import { axis, density, scale } from "../density.js";
 import { h } from "../dom.js";
 import { action, editAddress, empty, grouped, jobAddress, period } from "../parts.js";
 import { addDays, clock, dateName, day, fields, hour, instant, midnight, plural, span, zone } from "../time.js";
@@ -140,12 +139,6 @@ export const short = (n) => (n < 1000 ? String(n) : n < 10_000 ? `${(n / 1000).t
 
 /** mostRows is how many minutes are listed: the busiest, if more have starts. */
 const mostRows = 60;
-
-/** @param {Upcoming} answer */
-export function chart(answer) {
-  const [from, to] = [new Date(answer.from), new Date(answer.to)];
-  return [density({ buckets: answer.buckets, from, to, step: answer.step }), axis(scale(from, to))];
-}
 
 /**
  * minutes lists the minutes with starts, and names their jobs.

@@ -1,6 +1,6 @@
 // Timelines, and an execution's attempts and waits drawn as one.
 
-import { axis } from "../density.js";
+import { axis } from "../axis.js";
 import { h } from "../dom.js";
 import { badge, isBad } from "../parts.js";
 import { instant, plural, span } from "../time.js";

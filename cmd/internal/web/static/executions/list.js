@@ -1,7 +1,7 @@
 // The executions of all jobs, newest first: loaded page by page, updated incrementally, and drawn by job.
 
 import { get, request } from "../api.js";
-import { scale } from "../density.js";
+import { scale } from "../axis.js";
 import { h } from "../dom.js";
 import { team } from "../navigation.js";
 import { executionAddress, grouped, isBad, isOpen, jobAddress, reasonText, stateLabel } from "../parts.js";

@@ -1,10 +1,11 @@
 // The calendar page: when are many jobs due, and which days and hours are off?
 
 import { get } from "../api.js";
-import { chart, free, map, minutes, offTimes, sentence, shown } from "../calendar/heatmap.js";
+import { free, map, minutes, offTimes, sentence, shown } from "../calendar/heatmap.js";
 import { month, monthName, monthOf } from "../calendar/month.js";
 import { moveMinute } from "../calendar/move.js";
 import { definitions, planButton } from "../definitions.js";
+import { density } from "../density.js";
 import { h, show } from "../dom.js";
 import { subscribe } from "../live.js";
 import { team } from "../navigation.js";
@@ -141,7 +142,7 @@ export function open(page) {
     view: ({ part, answer }) => [
       h("header", { class: "part" }, h("h2", null, part.title), h("span", { class: "soft" }, plural(answer.total, "start")),
         h("a", { href: `#/rehearse?day=${part.date}` }, part.date === addDays(today(), 1) ? "Rehearse tomorrow" : "Rehearse this day"), part.picked && h("a", { href: address({ day: null, hour: null }) }, "Clear selection")),
-      part.picked && answer.total > 0 && h("section", { class: "panel framed" }, h("div", { class: "body" }, chart(answer))),
+      part.picked && answer.total > 0 && h("section", { class: "panel framed" }, h("div", { class: "body" }, density(answer))),
       h("div", { class: "columns" },
         minutes(answer, { named: part.hours ? named.hour : named.day, more: part.hours ? null : hourAddress, move: (at) => moveMinute(at, filter(), refresh) }),
         free(answer)),

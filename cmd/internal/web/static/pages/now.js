@@ -2,7 +2,7 @@
 
 import { get } from "../api.js";
 import { kinds } from "../attention.js";
-import { axis, density, scale } from "../density.js";
+import { density } from "../density.js";
 import { h, show } from "../dom.js";
 import { team } from "../navigation.js";
 import { needingAttention } from "../now/attention.js";
@@ -55,16 +55,11 @@ export function open(page) {
       const from = new Date();
       return get("v1/upcoming", { from: from.toISOString(), to: new Date(from.getTime() + ahead).toISOString(), step: "1m", scope: team() }, signal);
     },
-    view: (/** @type {import("../../api").Upcoming} */ upcoming) => {
-      const from = new Date(upcoming.from);
-      const to = new Date(upcoming.to);
-      return [
-        density({ buckets: upcoming.buckets, from, to, step: upcoming.step }),
-        axis(scale(from, to)),
-        h("ul", { class: "rows" }, (cluster.overview?.next ?? []).map((due) => h("li", { "data-key": due.job, "data-row": true }, h("a", { href: jobAddress(due.job) }, due.job), h("span", { class: "end" }, dueIn(due.at))))),
-        upcoming.total === 0 && empty("Nothing is due within the hour."),
-      ];
-    },
+    view: (/** @type {import("../../api").Upcoming} */ upcoming) => [
+      density(upcoming),
+      h("ul", { class: "rows" }, (cluster.overview?.next ?? []).map((due) => h("li", { "data-key": due.job, "data-row": true }, h("a", { href: jobAddress(due.job) }, due.job), h("span", { class: "end" }, dueIn(due.at))))),
+      upcoming.total === 0 && empty("Nothing is due within the hour."),
+    ],
   });
   watch(next.redraw, page.signal); // it lists due times of the overview
   const minute = setInterval(() => document.hidden || next.refresh(), 60_000);

@@ -1,8 +1,8 @@
 // The result of a rehearsal: a verdict, the members' load, late jobs, and suggested start times.
 
 import { post } from "../api.js";
+import { axis, scale } from "../axis.js";
 import { cautions, move } from "../calendar/move.js";
-import { axis, scale } from "../density.js";
 import { h, s, show } from "../dom.js";
 import { action, jobAddress, reasonText } from "../parts.js";
 import { verdictSentences } from "../phrases.js";
