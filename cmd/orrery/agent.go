@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"runtime"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -32,6 +33,9 @@ func agentCommand() *cobra.Command {
 	}
 	config.Flags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if runtime.GOOS == "windows" {
+			return refuseOnWindows(cmd)
+		}
 		environ := os.Environ()
 		for _, name := range config.SecretVariables(environ) { // so that processes started by the agent do not inherit them
 			os.Unsetenv(name)
@@ -43,6 +47,11 @@ func agentCommand() *cobra.Command {
 		return runAgent(cmd.Context(), load, cmd.ErrOrStderr())
 	}
 	return cmd
+}
+
+// refuseOnWindows returns the error of a command that starts members, whose supervisor needs Unix.
+func refuseOnWindows(cmd *cobra.Command) error {
+	return usagef("%s does not run on Windows: start it on Linux, macOS or WSL", cmd.Name())
 }
 
 // runAgent runs the agent until ctx ends. It writes its log to out.

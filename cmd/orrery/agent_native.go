@@ -67,7 +67,7 @@ func reloadCommand() *cobra.Command {
 			switch {
 			case err != nil && pid > 0: // an older release, or another data-dir
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; sending SIGHUP instead: see the agent's log for the result\n", err)
-				return syscall.Kill(pid, syscall.SIGHUP)
+				return sendHangup(pid)
 			case err != nil:
 				return exitError{exitUnavailable, fmt.Errorf("cannot reach the agent: %w: check --data-dir, and run this as the agent's user or as root", err)}
 			}
@@ -92,6 +92,14 @@ func reloadCommand() *cobra.Command {
 	cmd.Flags().IntVar(&pid, "pid", 0, "process to send SIGHUP to if the agent cannot be reached through its data directory")
 	cmd.Flags().DurationVar(&patience, "patience", 15*time.Second, "how long to wait for an agent that is starting")
 	return cmd
+}
+
+func sendHangup(pid int) error {
+	process, err := os.FindProcess(pid)
+	if err != nil {
+		return err
+	}
+	return process.Signal(syscall.SIGHUP)
 }
 
 // reloadTimeout is far above the time to read some files, and below systemd's timeout of 90 s.

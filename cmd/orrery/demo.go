@@ -2,25 +2,7 @@
 
 package main
 
-import (
-	"context"
-	"errors"
-	"fmt"
-	"net"
-	"os"
-	"os/signal"
-	"regexp"
-	"strconv"
-	"syscall"
-	"time"
-
-	"github.com/spf13/cobra"
-
-	"github.com/orrery-scheduler/orrery/cmd/internal/demo"
-)
-
-// builtByGoRun matches the paths of programs in the temporary folder and the cache of the go command.
-var builtByGoRun = regexp.MustCompile(`/(b\d+/exe|[0-9a-f]{64}-d)/[^/]+$`)
+import "github.com/spf13/cobra"
 
 func demoCommand() *cobra.Command {
 	var port int
@@ -32,56 +14,8 @@ func demoCommand() *cobra.Command {
 			"variables are ignored. Ctrl-C stops the demo and removes its files.",
 		Example: "  orrery demo\n  orrery demo --port 9000",
 		Args:    checkArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			o := demo.Options{Command: os.Args[0], Out: cmd.OutOrStdout()}
-			if o.Program, err = os.Executable(); err != nil {
-				return err
-			}
-			if o.Listener, err = listenForDemo(cmd, port); err != nil {
-				return err
-			}
-			// Until all is cleaned up, neither a second Ctrl-C nor a closed terminal or pipe may end the process.
-			ending := []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGQUIT}
-			if !signal.Ignored(syscall.SIGHUP) { // by nohup
-				ending = append(ending, syscall.SIGHUP)
-			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), ending...)
-			defer stop()
-			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-			if builtByGoRun.MatchString(o.Program) { // go run passes no signal on
-				o.Command, ctx = "go run ./cmd/orrery", whileParentLives(ctx)
-			}
-			return demo.Run(ctx, o)
-		},
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runDemo(cmd, port) },
 	}
 	cmd.Flags().IntVar(&port, "port", 8080, "port of the web interface and the API on 127.0.0.1; 0 is any free one, which is also taken if the default is in use")
 	return cmd
-}
-
-// listenForDemo opens the port, or any other if it is in use and the user did not ask for it.
-func listenForDemo(cmd *cobra.Command, port int) (net.Listener, error) {
-	if port < 0 || port > 65535 {
-		return nil, usagef("--port %d: expected 0 to 65535", port)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-	if errors.Is(err, syscall.EADDRINUSE) && !cmd.Flags().Changed("port") {
-		fmt.Fprintf(cmd.OutOrStdout(), "Port %d is in use, so the demo takes another one.\n", port)
-		return net.Listen("tcp", "127.0.0.1:0")
-	} else if err != nil {
-		return nil, fmt.Errorf("--port %d: %w: choose another, or 0 for any free one", port, err)
-	}
-	return l, nil
-}
-
-// whileParentLives returns a context that also ends once the parent process has exited.
-func whileParentLives(ctx context.Context) context.Context {
-	ctx, cancel := context.WithCancel(ctx)
-	parent := os.Getppid()
-	go func() {
-		defer cancel()
-		for ctx.Err() == nil && os.Getppid() == parent {
-			time.Sleep(200 * time.Millisecond)
-		}
-	}()
-	return ctx
 }

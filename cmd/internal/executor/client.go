@@ -94,9 +94,6 @@ type Options struct {
 // Kinds returns the executors that a member with these options offers, by name.
 func Kinds(o Options) []string {
 	kinds := slices.Sorted(maps.Keys(call.Executors()))
-	if !hasProcesses {
-		return kinds
-	}
 	if !o.DisableShell {
 		kinds = append(kinds, orrery.ExecutorShell)
 	}

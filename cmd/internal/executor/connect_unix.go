@@ -19,9 +19,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 )
 
-// hasProcesses reports whether this system has processes for jobs.
-const hasProcesses = true
-
 // maxSupervisors bounds the supervisors of a member: the agent's own, and those of earlier agents
 // that still have attempts.
 const maxSupervisors = 8

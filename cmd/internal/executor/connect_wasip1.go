@@ -11,9 +11,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
-// hasProcesses reports whether this system has processes for jobs; the sandbox does.
-const hasProcesses = true
-
 // device is the sandbox's supervisor.
 const device = "supervisor"
 
