@@ -135,9 +135,7 @@ func (m *Member) openRelay() error {
 }
 
 func (m *Member) close() error {
-	if m.Up() {
-		<-m.current().exited
-	}
+	m.Kill() // a process has no marker while it calls exec
 	if m.relay != nil {
 		m.relay.close()
 	}

@@ -3,21 +3,17 @@
 package live
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -39,9 +35,28 @@ type Programs struct {
 	Job   string // cmd/internal/lab/live/job
 }
 
-// Make builds the programs from the sources that [source.Find] returns, unless they are up to date. Errors include
-// the compiler's output.
+// built holds the programs that this process has built.
+var built = struct {
+	sync.Mutex
+	programs map[Build]Programs
+}{programs: map[Build]Programs{}}
+
+// Make builds the programs from the sources that [source.Find] returns, once for each process: even a build that is up
+// to date takes a second. A failed build is tried again by the next call. Errors include the compiler's output.
 func (b Build) Make(ctx context.Context) (Programs, error) {
+	built.Lock()
+	defer built.Unlock()
+	if p, ok := built.programs[b]; ok {
+		return p, nil
+	}
+	p, err := b.compile(ctx)
+	if err == nil {
+		built.programs[b] = p
+	}
+	return p, err
+}
+
+func (b Build) compile(ctx context.Context) (Programs, error) {
 	tree, err := source.Find(ctx)
 	if err != nil {
 		return Programs{}, fmt.Errorf("build the agent: %w", err)
@@ -142,72 +157,20 @@ func allPIDs() []int {
 
 // killMarked kills all processes with marker in their environment, including any that start meanwhile.
 func killMarked(marker string) error {
-	const timeout = 10 * time.Second
-	for end := time.Now().Add(timeout); ; {
+	const rounds = 2000 // ten seconds on an idle machine; on a busy one, the search alone can take that long
+	for round := 1; ; round++ {
 		pids := marked(marker)
 		if len(pids) == 0 {
 			return nil
 		}
-		if time.Now().After(end) {
-			return fmt.Errorf("processes %v outlive SIGKILL for %v", pids, timeout)
-		}
 		for _, pid := range pids {
 			syscall.Kill(pid, syscall.SIGKILL)
 		}
+		if round == rounds {
+			return fmt.Errorf("processes %v outlive SIGKILL", pids)
+		}
 		time.Sleep(5 * time.Millisecond)
 	}
-}
-
-// owner returns which of the given processes has a TCP connection, or 0. local and remote are as
-// that process sees them.
-func owner(local, remote netip.AddrPort, pids []int) int {
-	inode := inodeOf(local, remote)
-	if inode == "" {
-		return 0
-	}
-	link := "socket:[" + inode + "]"
-	for _, pid := range pids {
-		dir := fmt.Sprintf("/proc/%d/fd", pid)
-		entries, err := os.ReadDir(dir)
-		if err != nil {
-			continue
-		}
-		for _, e := range entries {
-			if to, err := os.Readlink(filepath.Join(dir, e.Name())); err == nil && to == link {
-				return pid
-			}
-		}
-	}
-	return 0
-}
-
-// inodeOf returns the inode of a connection, or "" if the kernel does not know it.
-func inodeOf(local, remote netip.AddrPort) string {
-	f, err := os.Open("/proc/net/tcp")
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	ours, theirs := tableAddr(local), tableAddr(remote)
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if fields := strings.Fields(lines.Text()); len(fields) > 9 && fields[1] == ours && fields[2] == theirs {
-			return fields[9]
-		}
-	}
-	return ""
-}
-
-// tableAddr formats an address as in /proc/net/tcp, with the bytes of the IP reversed.
-func tableAddr(a netip.AddrPort) string {
-	ip := a.Addr().Unmap().As4()
-	return fmt.Sprintf("%02X%02X%02X%02X:%04X", ip[3], ip[2], ip[1], ip[0], a.Port())
-}
-
-func addrPort(a net.Addr) netip.AddrPort {
-	if t, ok := a.(*net.TCPAddr); ok {
-		return t.AddrPort()
-	}
-	return netip.AddrPort{}
 }
 
 // Gone returns a channel that is closed once the process has exited, or immediately if it does not exist. The process
