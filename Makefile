@@ -1,6 +1,7 @@
 # Tasks other than `go build ./...` and `go test ./...`.
 
 SIM ?= go run ./cmd/sim
+GOTEST ?= go test
 VERSION ?= $(shell deploy/version)
 BUSYBOX ?= $(shell command -v busybox)
 
@@ -17,22 +18,37 @@ ci: ## run all checks, as CI does; .ci/run help lists its stages
 
 .PHONY: test
 test: ## run go test ./... in every module
-	$(foreach module,. $(wildcard cmd/orrery-executor-*),go test -C $(module) -count=1 ./... &&) true
+	$(foreach module,. $(wildcard cmd/orrery-executor-*),$(GOTEST) -C $(module) -count=1 ./... &&) true
+
+long_packages = $(call packages_with,^func Test.*_long\b)
+sandbox_packages = $(filter ./cmd/internal/lab/sandbox/%,$(long_packages))
 
 .PHONY: test-long
-RUN ?= _long$$
-# One package at a time, so that no other load disturbs a cluster or a browser.
-test-long: ## run the tests named *_long: real clusters, browsers, brokers and the sandbox; RUN=regexp selects some
-	LONG=1 go test -count=1 -p 1 -timeout 30m -run '$(RUN)' $(call packages_with,^func Test.*_long\b)
+test-long: ## run the tests named *_long side by side: real clusters, browsers and brokers; RUN=regexp selects some
+	LONG=1 $(GOTEST) -count=1 -timeout 20m -run '$(or $(RUN),_long$$)' $(filter-out $(sandbox_packages),$(long_packages))
+
+.PHONY: test-alone
+test-alone: ## run the tests named *_alone, which measure time or need idle processors, one package at a time
+	LONG=1 $(GOTEST) -count=1 -p 1 -run '$(or $(RUN),_alone$$)' $(call packages_with,^func Test.*_alone\b)
+
+.PHONY: test-sandbox
+test-sandbox: ## run the sandbox's tests named *_long, which only compute
+	LONG=1 $(GOTEST) -count=1 -timeout 1h -run '$(or $(RUN),_long$$)' $(sandbox_packages)
+
+.PHONY: test-seeds
+SEED ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
+test-seeds: ## run the random tests with a new seed, or with SEED=N
+	RAPID_SEED=$(SEED) go test -count=1 $(call packages_with,internal/fixedseed"$$)
 
 .PHONY: sandbox
 sandbox: ## build the agent for the sandbox and print its path; otherwise the first run builds it
 	go run ./cmd/internal/lab/sandbox/guest/build
 
 .PHONY: proto
+PROTO_OUT ?= .
 proto: ## generate Go code from proto/orrery.proto
 	go tool -modfile=.ci/tools.mod buf lint --config .ci/buf.yaml
-	go tool -modfile=.ci/tools.mod buf generate --config .ci/buf.yaml --template .ci/buf.gen.yaml
+	go tool -modfile=.ci/tools.mod buf generate --config .ci/buf.yaml --template .ci/buf.gen.yaml --output $(PROTO_OUT)
 
 .PHONY: golden
 golden: ## regenerate all golden files; review the diff
@@ -54,7 +70,7 @@ readme: ## update the sample run in README.md and docs/simulator.md
 .PHONY: pictures
 pictures: ## take screenshots of the web interface: all into out/pictures, those of the docs into docs/pictures
 	rm -rf out/pictures && mkdir -p out/pictures
-	LONG=1 go test ./cmd/internal/web -count=1 -run 'TestPictures_long|TestDemo_long' -pictures $(CURDIR)/out/pictures
+	LONG=1 go test -tags pictures ./cmd/internal/web -count=1 -run 'TestPictures|TestDemo_long' -pictures $(CURDIR)/out/pictures
 	cp out/pictures/chain.png docs/pictures
 	for page in now job execution; do \
 		cp out/pictures/$$page-390-dark.png docs/pictures/ui-$$page-phone.png || exit 1; \
@@ -101,9 +117,9 @@ sim-soak: ## simulate the large and long scenarios and 20,000 swarms (overnight)
 .PHONY: campaign
 FOR ?= 1h
 CAMPAIGN ?= out/campaign
-campaign: ## try new seeds on all cores, or JOBS, for FOR=1h, resuming out/campaign.json; the report is out/campaign.html
+campaign: ## try new seeds: one for the random tests, then the simulator's on all cores, or JOBS, for FOR=1h, resuming out/campaign.json; the report is out/campaign.html
 	go build -trimpath -ldflags '-X main.version=$(VERSION)' -o out/sim ./cmd/sim
-	out/sim campaign $(CAMPAIGN).json --for $(FOR) $(if $(JOBS),--jobs $(JOBS))
+	$(MAKE) test-seeds; tests=$$?; out/sim campaign $(CAMPAIGN).json --for $(FOR) $(if $(JOBS),--jobs $(JOBS)) && exit $$tests
 
 .PHONY: campaign-page
 campaign-page: ## run a campaign of this commit alone for FOR=1h, and write docs/campaign.html, even if a promise breaks
@@ -116,11 +132,6 @@ mutants: ## break each protocol rule in turn and update the table in docs/dev/mu
 .PHONY: mutants-sandbox
 mutants-sandbox: ## the same in the sandbox, for the second table (15 minutes)
 	$(SIM) mutants --engine sandbox --for 3m --format markdown --into docs/dev/mutants.md
-
-.PHONY: mutation-test
-PACKAGES ?= ./cmd/internal/cluster/... ./cmd/internal/machine/disk ./cmd/internal/executor/... ./cmd/internal/machine/host ./cmd/internal/agent/observe
-mutation-test: ## apply 100 mutations to PACKAGES and list those that no test catches; see docs/dev/contributing.md
-	go run ./cmd/internal/lab/mutation -n 100 $(PACKAGES)
 
 .PHONY: install-test
 install-test: ## test go install and sim/simtest without a checkout
@@ -163,12 +174,15 @@ compose-test: image ## test the cluster of docker-compose.yml: replication, plac
 FORMER ?= 1879a41 48d6b2b f67f7f8
 # The release with version 6 of the log. Some tests upgrade through it, so they cannot start from it.
 SIXTH = f67f7f8
-.PHONY: upgrade-test
-upgrade-test: $(FORMER:%=out/orrery-%) out/orrery-$(SIXTH) ## run the tests named *_upgrade from each release, or from FORMER=COMMIT: a rolling upgrade, and the replay of its logs
-	$(foreach former,$(FORMER),LIVE_FORMER=$(CURDIR)/out/orrery-$(former) LIVE_SIXTH=$(CURDIR)/out/orrery-$(SIXTH) \
-		go test -count=1 -p 1 -run '_upgrade$$' $(if $(filter $(SIXTH),$(former)),-skip ThatVersion6,-skip OfVersion6) $(call packages_with,^func Test.*_upgrade\b) &&) true
+.PHONY: former-releases
+former-releases: $(FORMER:%=out/orrery-%) out/orrery-$(SIXTH)
 
+.PHONY: upgrade-test
+upgrade-test: former-releases ## run the tests named *_upgrade from each release, or from FORMER=COMMIT: a rolling upgrade, and the replay of its logs
+	$(foreach former,$(FORMER),LIVE_FORMER=$(CURDIR)/out/orrery-$(former) LIVE_SIXTH=$(CURDIR)/out/orrery-$(SIXTH) \
+		$(GOTEST) -count=1 -p 3 -run '_upgrade$$' $(if $(filter $(SIXTH),$(former)),-skip ThatVersion6,-skip OfVersion6) $(call packages_with,^func Test.*_upgrade\b) &&) true
+
+# Both lanes of .ci/run may build one at the same time, so it appears whole or not at all.
 out/orrery-%:
-	rm -rf out/former-$* && mkdir -p out/former-$* && git archive $* | tar -x -C out/former-$*
-	cd out/former-$* && go build -o ../orrery-$* ./cmd/orrery
-	rm -rf out/former-$*
+	mkdir -p out && work=$$(mktemp -d out/former-XXXXXX) && trap 'rm -rf $$work' EXIT && \
+		git archive $* | tar -x -C $$work && go build -C $$work -o orrery ./cmd/orrery && mv $$work/orrery $@

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 // counter counts the draws from a source.

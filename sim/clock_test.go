@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 // TestMachineClocks checks that a timer fires as soon as it is due by the machine's own clock, at any drift.

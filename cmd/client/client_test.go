@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/client"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // member gives its replies in order, and repeats the last one. It needs no socket, so tests run in virtual time.

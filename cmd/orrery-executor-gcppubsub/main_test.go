@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // TestMain lets the test's program be the plugin.

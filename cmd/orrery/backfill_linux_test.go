@@ -5,7 +5,7 @@ import "testing"
 func TestABackfillPassesItsDatesAlongTheChain_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`
-- {name: ledger, schedule: "0 2 * * *", for_date: previous, days: {except: ["SAT,SUN"]}, command: "echo $ORRERY_DATE >> DIR/ledger; test $ORRERY_DATE != 2024-03-05"}
+- {name: ledger, schedule: "0 0 2 * * * 2020-2024,2100", for_date: previous, days: {except: ["SAT,SUN"]}, command: "echo $ORRERY_DATE >> DIR/ledger; test $ORRERY_DATE != 2024-03-05"}
 - {name: publish, needs: [{job: ledger}], overlap: queue, command: "echo $ORRERY_DATE >> DIR/publish"}`)
 	s.do("job backfill ledger --from 2024-02-29 --to 2024-03-04 --dry-run", `ledger +3 .* 2024-03-01 02:00:00Z +2024-03-05 02:00:00Z`)
 	s.do("job backfill ledger --from 2024-02-29 --to 2024-03-04 --latest-first --wait")
@@ -18,7 +18,7 @@ func TestABackfillPassesItsDatesAlongTheChain_long(t *testing.T) {
 
 func TestACancelledBackfillStrandsNothing_long(t *testing.T) {
 	s := newSession(t)
-	s.apply(`{name: slow, schedule: "0 0 1 1 *", command: "sleep 600"}`)
+	s.apply(`{name: slow, schedule: "0 0 0 1 1 * 2020-2024,2100", command: "sleep 600"}`)
 	s.do("job backfill slow --from 2020-01-01 --to 2024-12-31 --parallel 2")
 	s.until("job backfill slow -o json", `"running": 2`, `"waiting": 3`)
 	s.do("job backfill slow --cancel")
@@ -41,7 +41,7 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 	s.untilFile("load", "x2024-03-01", "x2024-03-02", "x2024-03-03", "x2024-03-01", "x2024-03-03")
 	s.pipe("", "job backfill load --failed", exitConflict, "has no dates that did not succeed")
 
-	s.apply(`{name: stops, schedule: "@daily", command: "echo $ORRERY_DATE >> DIR/stops; test $ORRERY_DATE != 2024-03-02"}`)
+	s.apply(`{name: stops, schedule: "0 0 0 * * * 2024,2100", command: "echo $ORRERY_DATE >> DIR/stops; test $ORRERY_DATE != 2024-03-02"}`)
 	s.pipe("", "job backfill stops --from 2024-03-01 --to 2024-03-04 --stop-on-failure --wait", exitFailed, "3 of 4 runs did not succeed")
 	s.untilFile("stops", "2024-03-01", "2024-03-02")
 }
@@ -49,8 +49,8 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 func TestABackfilledReportFollowsAllImports_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`
-- {name: import, schedule: "0 */6 * * *", command: "echo i >> DIR/order"}
-- {name: report, schedule: "30 23 * * *", wait_for: [{job: import}], command: "echo r >> DIR/order"}`)
+- {name: import, schedule: "0 0 */6 * * * 2024,2100", command: "echo i >> DIR/order"}
+- {name: report, schedule: "0 30 23 * * * 2024,2100", wait_for: [{job: import}], command: "echo r >> DIR/order"}`)
 	s.do("job backfill import report --from 2024-03-01 --to 2024-03-01 --wait")
 	s.untilFile("order", "i", "i", "i", "i", "r")
 }

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // twoTeams has a job of each team that fails, and one of the shop that does not.
@@ -14,6 +17,7 @@ const twoTeams = `
 
 func TestScopeNarrowsListsAndChoices_long(t *testing.T) {
 	s := newSession(t)
+	longtest.Avoid(t, "0 3-5 * * *", time.Minute) // when the jobs are due
 	s.apply(twoTeams)
 	s.do("job run shop-mail --wait")
 	s.pipe("", "job run shop-feed --wait", exitFailed)

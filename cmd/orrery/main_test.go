@@ -25,10 +25,17 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata")
+
+func TestMain(m *testing.M) {
+	longtest.SideBySide()
+	m.Run()
+}
 
 // run executes one command line.
 func run(t *testing.T, stdin string, args ...string) (stdout, stderr string, code int) {
@@ -487,6 +494,7 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 // Only a build with the tag manual, as for packages, writes manual pages.
 func TestManualPages_long(t *testing.T) {
 	longtest.Only(t) // that program has to be built
+	t.Parallel()
 	dir := t.TempDir()
 	write := exec.Command("go", "run", "-tags", "manual", ".", "doc", "--man", dir)
 	write.Env = append(os.Environ(), "SOURCE_DATE_EPOCH=1800000000")

@@ -59,13 +59,13 @@ func (c conversation) ask(tool string, with arguments, patterns ...string) strin
 
 const shop = `
 name: invoices
-schedule: "0 3 1 1 *"
+schedule: "0 0 3 1 1 * 2199"
 executor: shell
 executor_config: {command: "echo ledger is locked >&2; exit 3", shell: "true", env: PGPASSWORD=hunter2}
 ---
 {name: chatty, schedule: "@manually", command: "seq 100000"}`
 
-func TestAnAssistantReadsButChangesNothing_long(t *testing.T) {
+func TestAnAssistantReadsButChangesNothing_alone(t *testing.T) {
 	g := newGuarded(t)
 	g.apply(shop)
 	g.pipe("", "job run invoices --wait", exitFailed)
@@ -109,7 +109,7 @@ func TestAnAssistantReadsButChangesNothing_long(t *testing.T) {
 	g.pipe("", "rehearse --remote --seeds 3", exitUsage, "--seeds cannot be combined")
 }
 
-func TestAnAssistantSendsBackWhatItRead_long(t *testing.T) {
+func TestAnAssistantSendsBackWhatItRead_alone(t *testing.T) {
 	g := newGuarded(t)
 	g.apply(`
 - {name: dump, schedule: "0 3 * * *", command: "pg_dump -d shop --password=hunter2 | gzip >/srv/shop.gz"}
@@ -172,7 +172,7 @@ func listenForAssistants(t *testing.T, cluster string) *url.URL {
 	return u
 }
 
-func TestAssistantsConnectThroughAProxy_long(t *testing.T) {
+func TestAssistantsConnectThroughAProxy_alone(t *testing.T) {
 	g := newGuarded(t, "read")
 	g.apply(shop)
 	target := listenForAssistants(t, g.url)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -150,6 +151,7 @@ func TestRehearseComparesChanges(t *testing.T) {
 
 // The history is partial: of three jobs that run every minute, only one has the scheduled due times.
 func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
+	longtest.Avoid(t, "@daily", time.Minute) // each command asks which day yesterday was
 	midnight := time.Now().UTC().Truncate(24 * time.Hour)
 	state, err := storetest.Busy(3, 60, midnight)
 	if err != nil {

@@ -9,7 +9,7 @@ func TestParametersReachCommandsAsVariables_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`
 name: report
-schedule: "0 0 1 1 *"
+schedule: "0 0 0 1 1 * 2024,2100"
 params: {customer: {type: number, default: 1}, note: {default: ""}, password: {secret: true, default: ""}}
 command: echo "$customer $note $password."`)
 	s.do(`job run report -p customer=42 -p 'note=a,"b"=$(id)' -p password=hunter2-hunter2 --wait`, `42 a,"b"=\$\(id\) \[redacted\]\.`)

@@ -8,17 +8,13 @@ import (
 	"time"
 )
 
-// atNoon replaces ZONE by a time zone in which no date ends during a test.
-func atNoon(definitions string) string {
-	return strings.ReplaceAll(definitions, "ZONE", fmt.Sprintf("timezone: Etc/GMT%+d", time.Now().UTC().Hour()-12))
-}
-
 // waitingReport returns the run and the definition of a report that waits for an import which is only run by hand.
 func (s session) waitingReport() (id, report string) {
 	s.Helper()
-	s.apply(atNoon(`{name: import, schedule: "@manually", ZONE, command: "test -e DIR/mended"}`))
+	zone, _ := noonZone()
+	s.apply(`{name: import, schedule: "@manually", timezone: ` + zone + `, command: "test -e DIR/mended"}`)
 	due := time.Now().UTC().Format(time.RFC3339)
-	report = atNoon(`{name: report, schedule: "@after ` + due + ` <PT1H", ZONE, wait_for: [{job: import}], command: "echo old >> DIR/report"}`)
+	report = `{name: report, schedule: "@after ` + due + ` <PT1H", timezone: ` + zone + `, wait_for: [{job: import}], command: "echo old >> DIR/report"}`
 	s.apply(report)
 	return s.latest("report", "queued"), report
 }
@@ -57,7 +53,7 @@ func TestAPauseHoldsARunThatWaits_long(t *testing.T) {
 func TestWhatIsShownAsPausedIsPaused_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`
-- {name: first, schedule: "@yearly", command: "true"}
+- {name: first, schedule: "0 0 0 1 1 * 2100", command: "true"}
 - {name: next, needs: [{job: first}], command: "echo ran >> DIR/next"}`)
 	s.do("job disable next --until 1d")
 	s.do("job run first --wait")

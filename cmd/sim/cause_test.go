@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
@@ -185,10 +186,8 @@ func TestCauseErrors(t *testing.T) {
 	})
 }
 
-func TestCauseFindsNeededLines(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs some hundred scenarios")
-	}
+func TestCauseFindsNeededLines_long(t *testing.T) {
+	longtest.Only(t)
 	for name, want := range map[string][]string{
 		"canary":         {"job beat every 5s", "knob canary"},
 		"no-backoff":     {"job flaky every 30s takes 500ms fails 60% retries 3 backoff 5s", "knob no-backoff"},

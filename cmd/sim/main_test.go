@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage/usagetest"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )

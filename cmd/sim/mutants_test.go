@@ -51,7 +51,7 @@ func TestMutants(t *testing.T) {
 }
 
 func TestMutantsJSON(t *testing.T) {
-	got := runMutants(t, "no-backoff", "ignore-tags", "--format", "json")
+	got := runMutants(t, "no-backoff", "ignore-tags", "--format", "json", "--for", "1h")
 	lines := strings.Split(strings.TrimSuffix(got.out, "\n"), "\n")
 	if got.code != exitBroken || len(lines) != 2 {
 		t.Fatalf("exit code %d, lines:\n%s", got.code, got.out)
@@ -143,7 +143,7 @@ func TestMutantIsCaughtByTheNamedPromise(t *testing.T) {
 
 // A single seed that misses the canary is a hole.
 func TestCanaryIsCaughtWithEverySeed(t *testing.T) {
-	f := &mutantsFlags{duration: time.Minute}
+	f := &mutantsFlags{duration: time.Hour}
 	blind := `members 1 server
 seeds 1..4
 lasts 5s

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 // The suggested spelling of a name is valid and stable.

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 func TestNeedsShell(t *testing.T) {

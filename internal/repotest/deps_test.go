@@ -27,6 +27,7 @@ const module = "github.com/orrery-scheduler/orrery"
 var mayImport = map[string][]string{
 	"internal/check":      {},
 	"internal/instrument": {},
+	"internal/fixedseed":  {},
 	"internal/attention":  {"proto/orrerypb"},
 	"internal/gate":       {"internal/execution", "proto/orrerypb"},
 	"internal/execution":  {"internal/check"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 func TestCivilIsTheGregorianCalendar(t *testing.T) {

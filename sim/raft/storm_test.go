@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 	"github.com/orrery-scheduler/orrery/sim/disk"

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 const drawnLasts = 20 * time.Minute

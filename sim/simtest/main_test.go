@@ -10,7 +10,7 @@ import (
 // They leave no files, and are shrunk completely on any machine, because tests inspect the result.
 func TestMain(m *testing.M) {
 	usual := map[string]string{
-		"rapid.checks": "8", "rapid.steps": "10", "rapid.seed": "1", "rapid.shrinktime": "5m", "rapid.nofailfile": "true",
+		"rapid.checks": "8", "rapid.steps": "10", "rapid.shrinktime": "5m", "rapid.nofailfile": "true",
 	}
 	flag.Parse()
 	flag.Visit(func(f *flag.Flag) { delete(usual, f.Name) })

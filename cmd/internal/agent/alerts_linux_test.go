@@ -96,6 +96,7 @@ func (r *running) says(path string, texts ...string) {
 // health and the alerts.
 func TestProblemsFireAlerts_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
 		longtest.Missing(t, "promtool", err)

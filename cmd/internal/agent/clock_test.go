@@ -11,6 +11,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // decoded returns the answer to a request that has to succeed.
@@ -35,7 +36,8 @@ func (r *running) started(job string) map[int64]int {
 
 // The only server's clock is fast while two jobs run, and is then corrected. Their due times come again, and only the
 // job that a person asked for runs again.
-func TestEarlyRunsRepeatOnlyOnRequest(t *testing.T) {
+func TestEarlyRunsRepeatOnlyOnRequest_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	var fast atomic.Int64
 	fast.Store(int64(30 * time.Second))

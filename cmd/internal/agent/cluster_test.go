@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // A server that already has a cluster does not join another one, and says why. Neither loses data.
@@ -62,7 +63,8 @@ func TestSingleServersJoinInsteadOfBootstrapping(t *testing.T) {
 
 // If its server bootstraps again with an empty directory, an agent works for the new cluster and ends
 // the attempts of the old one.
-func TestAgentMovesToNewCluster(t *testing.T) {
+func TestAgentMovesToNewCluster_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	server := persistentConfig(t)
 	worker := persistentConfig(t, "--node-name", "w1", "--tag", "role=worker")

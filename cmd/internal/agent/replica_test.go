@@ -82,6 +82,7 @@ func keptState(t *testing.T, cfg config.Config) (path string, jobs int) {
 // A file in place of the folder for old states holds up the rebuild, so that the test sees the time before it.
 func TestADivergedServerIsNamedAndRebuilt_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	cfgs, servers := skippingTrio(t)
 	bad := 0
 	servers[0].until("the leader", func() bool {
@@ -135,6 +136,7 @@ func TestADivergedServerIsNamedAndRebuilt_long(t *testing.T) {
 
 func TestTheOperatorChoosesAmongThreeStates_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	cfgs, servers := skippingTrio(t)
 	m1, m2, m3 := servers[0], servers[1], servers[2]
 	if code, text := m1.ask("POST", "/v1/members/m2/choose-state", nil); code != http.StatusConflict {
@@ -173,6 +175,7 @@ func TestTheOperatorChoosesAmongThreeStates_long(t *testing.T) {
 
 func TestARestoreRaisesNoFalseAlarm_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	_, servers := skippingTrio(t)
 	var backup bytes.Buffer
 	servers[0].putManual("before")
@@ -194,6 +197,7 @@ func TestARestoreRaisesNoFalseAlarm_long(t *testing.T) {
 // The survivors have logs of different lengths, so their states differ until one leads.
 func TestARecoveredQuorumRaisesNoFalseAlarm_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	cfgs, servers := skippingTrio(t)
 	servers[1].stopCleanly()
 	servers[0].putManual("late")

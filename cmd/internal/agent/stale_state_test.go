@@ -48,6 +48,7 @@ func startLeaderless(t *testing.T, cfg config.Config) *running {
 // A member does not answer with what it does not know yet, and every read shows confirmed changes. The
 // test is not parallel, like all whose servers hold a real election.
 func TestMembersNeverAnswerFromStaleState(t *testing.T) {
+	t.Parallel()
 	cfgs := trio(t)
 	refuses := func(r *running, why string) {
 		t.Helper()
@@ -107,6 +108,7 @@ func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 // A replacement has a new name and an empty directory, and is admitted once the old server is known to
 // be gone.
 func TestReplacementAtOldAddress(t *testing.T) {
+	t.Parallel()
 	cfgs := trio(t)
 	first, second, third := startLeaderless(t, cfgs[0]), startLeaderless(t, cfgs[1]), startLeaderless(t, cfgs[2])
 	for _, m := range []*running{first, second, third} {

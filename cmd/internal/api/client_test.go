@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 // The types of the public client are generated from ours. Ours accept all that users type, with the help of the domain,

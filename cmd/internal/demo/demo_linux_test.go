@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
@@ -213,6 +214,8 @@ func (s *session) startLongJob() {
 // TestTheTour_long does all that the demo suggests.
 func TestTheTour_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
+	longtest.Avoid(t, "TZ=Europe/Berlin 0 1 * * *", 3*time.Minute) // the nightly chain would add a report
 	s := launch(t, "--port", "0")
 	s.ready()
 	members := get[[]api.Member](s, "/v1/members")
@@ -307,6 +310,7 @@ func (s *session) wantOnlyLoopback() {
 
 func TestNothingIsLeftBehind_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	t.Run("SIGTERM while the members start", func(t *testing.T) {
 		s := launch(t, "--port", "0")
 		s.until("an agent runs", func() bool { return len(s.processes()) > 1 })

@@ -20,7 +20,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	port "github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/supervisor"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	model "github.com/orrery-scheduler/orrery/sim/process"
 )

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
@@ -75,7 +76,8 @@ func TestMessagesToKafka(t *testing.T) {
 }
 
 // Errors of brokers are reported, and temporary ones are retried.
-func TestKafkaErrors(t *testing.T) {
+func TestKafkaErrors_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	m := newMember(t)
 	for name, c := range map[string]struct {

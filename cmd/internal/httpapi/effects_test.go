@@ -14,6 +14,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -208,7 +209,8 @@ func (e *effects) firstEffect() string {
 }
 
 func TestMatrixOfEffects(t *testing.T) {
-	seeds := []uint64{1, rand.Uint64()}
+	t.Parallel()
+	seeds := []uint64{fixedseed.Seed(), fixedseed.Seed() + 1}
 	for _, seed := range seeds {
 		if effect := newEffects(t, seed).firstEffect(); effect != "" {
 			t.Errorf("seed %d: %s", seed, effect)

@@ -164,6 +164,7 @@ func ofAnswer(h http.Header) string {
 // A response is either complete or an error, whichever request to the cluster fails. testdata/headers.txt has
 // the status and headers of each complete response.
 func TestResponseIsCompleteOrAnError(t *testing.T) {
+	t.Parallel()
 	w := atWork(t)
 	var headers strings.Builder
 	for _, op := range httpapi.Operations() {

@@ -63,6 +63,7 @@ func TestSearchDoesNotFindSecrets(t *testing.T) {
 
 // former is a backend whose servers run a release that does not know all requests, temporarily or permanently.
 func TestServersOfAnOlderRelease(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
 	w.a.former = 2

@@ -4,6 +4,7 @@ import (
 	"os"
 	"testing"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
 )

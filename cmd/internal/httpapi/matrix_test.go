@@ -62,11 +62,11 @@ const furniture = `
 - {calendar: "%-days", scope: "$scope", dates: ["2100-01-01 % day", "01-01..12-31 % year"]}
 - {calendar: "%-spare", scope: "$scope", dates: [2100-01-01]}
 - {pause: "%-pause", scope: "$scope", jobs: ["%-held"], description: "%"}
-- {name: "%-job", scope: "$scope", schedule: "0 3 * * *", days: {only: "%-days"}, finish_by: "07:00", command: "say %", owner: "%", metadata: {k: "%"}}
-- {name: "%-held", scope: "$scope", schedule: "0 4 * * *", days: {except: weekends}, command: "say %"}
+- {name: "%-job", scope: "$scope", schedule: "$daily", days: {only: "%-days"}, finish_by: "07:00", command: "say %", owner: "%", metadata: {k: "%"}}
+- {name: "%-held", scope: "$scope", schedule: "$daily", days: {except: weekends}, command: "say %"}
 - {name: "%-fails", scope: "$scope", schedule: "@manually", command: "fail %"}
 - {name: "%-hangs", scope: "$scope", schedule: "@manually", command: "hang %", uses: {database: 1}}
-- {name: "%-waits", scope: "$scope", schedule: "0 5 * * *", command: "say %", tags: {rack: "%"}, uses: {database: 1}}
+- {name: "%-waits", scope: "$scope", schedule: "$daily", command: "say %", tags: {rack: "%"}, uses: {database: 1}}
 - {name: "%-secret", scope: "$scope", executor: shell, executor_config: {command: "say %", env: {KEY: "secret://%-key"}}, params: {id: {about: "%"}}, triggers: [{call: "secret://%-key"}]}
 - {name: "%-elsewhere", scope: "$scope", schedule: "@manually", executor: elsewhere}
 `
@@ -99,7 +99,7 @@ func furnish(empty *world) *teams {
 	w.apply(teamScopes)
 	for _, r := range rooms {
 		w.a.ask("PUT", r.fill("/v1/secrets/%-key"), r.fill(`{"value":"key of %","scope":"$scope"}`), boss).want(200, "")
-		w.apply(r.fill(furniture))
+		w.apply(r.fill(strings.ReplaceAll(furniture, "$daily", halfADayAway())))
 	}
 	w.apply(entanglements)
 	for _, r := range rooms {
@@ -420,6 +420,7 @@ var plantedName = regexp.MustCompile(planted + `[\w-]*`)
 // Each operation is called with each credential, for each room, on a server and on an agent. What Rights.May allows
 // must work; all else must be refused and change nothing; and nothing foreign appears in any answer.
 func TestMatrixOfRights(t *testing.T) {
+	t.Parallel()
 	w := newTeams(t)
 	foreign := w.workerToken(planted+"-site", "billing", planted)
 	w.admit(foreign, planted+"-up", nil)

@@ -126,6 +126,7 @@ func (f former) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respons
 
 // Members may be upgraded in any order.
 func TestRecentExecutionsFromOlderServers(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "false")).want(201, "")
 	for range 3 {

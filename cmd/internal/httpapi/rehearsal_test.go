@@ -47,7 +47,7 @@ func TestARehearsalShowsWhatAChangeDoes(t *testing.T) {
 func TestRehearsalWithFaults(t *testing.T) {
 	w := newWorld(t, rehearses)
 	w.a.ask("POST", "/v1/jobs", `{"name":"beat","schedule":"@every 1m","executor":"shell","command":"true"}`).want(201, "")
-	const path = "/v1/rehearsal?from=2027-03-09T01:00:00Z&to=2027-03-09T03:00:00Z&timezone=Europe/Berlin&fault=02:10+power-loss+leader+for+30m"
+	const path = "/v1/rehearsal?from=2100-03-09T01:00:00Z&to=2100-03-09T03:00:00Z&timezone=Europe/Berlin&fault=02:10+power-loss+leader+for+30m"
 	answer := w.a.ask("POST", path+"&progress", "")
 	answer.want(200, "event: progress\ndata: {\"part\":0}\n").want(200, "event: answer\n").want(200, `"timezone":"Europe/Berlin"`)
 	if result := as[api.Rehearsal](w.a.ask("POST", path, "")); result.Before == nil || result.Before.Skipped+result.Before.Late != 0 || result.Skipped+result.Late+result.Missed == 0 {

@@ -48,7 +48,7 @@ func TestAScheduleIsChecked(t *testing.T) {
 // ~ and @every depend on the job, not only on the text.
 func TestACheckedScheduleIsThatOfItsJob(t *testing.T) {
 	w := newWorld(t)
-	for _, schedule := range []string{"~ ~ * * *", "@every 7h"} {
+	for _, schedule := range []string{"~ ~ 1 1 *", "@every 7h"} {
 		w.a.ask("POST", "/v1/jobs", strings.Replace(job("mine", "true"), "@manually", schedule, 1)).want(201, "")
 		want := as[[]api.Occurrence](w.a.ask("GET", "/v1/jobs/mine/next?count=3", ""))
 		got := as[api.ScheduleCheck](check(w, schedule, "name", "mine", "count", "3")).Next

@@ -14,6 +14,7 @@ import (
 
 // Two clusters share a host and port, each under its own path of a generic proxy.
 func TestSessionsInABrowser(t *testing.T) {
+	t.Parallel()
 	browser := browsertest.Start(t)
 	mux := http.NewServeMux()
 	for _, prefix := range []string{"/ops/one", "/ops/two"} {

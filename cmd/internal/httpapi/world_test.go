@@ -26,6 +26,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
@@ -102,6 +103,7 @@ func newWorldOf(t testing.TB, version uint32, options ...func(*httpapi.Options))
 
 // newWorldOn returns a world that takes over a state.
 func newWorldOn(t testing.TB, state *store.State, version uint32, options ...func(*httpapi.Options)) *world {
+	longtest.Avoid(t, "0,30 * * * *", 10*time.Second) // the end of a date, and the due times of the tests' usual schedules
 	w := &world{t: t, seen: observe.New(slog.New(slog.DiscardHandler))}
 	w.seen.Serve(observe.Server{StartIndex: func() (uint64, bool) { return 0, true }, Jobs: func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false }})
 	var err error

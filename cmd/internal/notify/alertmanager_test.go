@@ -94,6 +94,7 @@ func (a *alertmanagerServer) alerts() (all []alert) {
 // A real Alertmanager keeps a firing alert across its restart, and accepts the recovery although our
 // clock is ahead.
 func TestRealAlertmanager(t *testing.T) {
+	t.Parallel()
 	server := newAlertmanager(t)
 	defer http.DefaultClient.CloseIdleConnections()
 	b := &fakeState{jobs: map[string]*troubled{"backup": failing(42)}}

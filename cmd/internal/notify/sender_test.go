@@ -19,6 +19,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
@@ -326,6 +327,7 @@ func TestCertificatesAreVerified(t *testing.T) {
 
 // A hanging receiver times out, is then paused, and blocks no other.
 func TestHangingReceiver(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	host, got := listen(t, func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/works" {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	lab "github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/store"
 )

@@ -3,6 +3,7 @@ package watch
 import (
 	"testing"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 

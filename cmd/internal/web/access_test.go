@@ -62,6 +62,7 @@ const faint = `(() => {
 // controls in order, and nothing is wider than a phone.
 func TestAccessibility_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := startCompany(t)
 	browser := browsertest.Start(t)
 	for name, path := range pages {

@@ -4,12 +4,10 @@ package web_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -22,10 +20,24 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
-// programs are built once for all tests.
-var programs = sync.OnceValues(func() (live.Programs, error) { return live.Build{}.Make(context.Background()) })
+func TestMain(m *testing.M) {
+	longtest.PerProcessor(2) // a browser computes about as long as it waits
+	m.Run()
+}
+
+// build returns the path of orrery.
+func build(t *testing.T) string {
+	t.Helper()
+	programs, err := live.Build{}.Make(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return programs.Agent
+}
 
 // member is a running agent.
 type member struct {
@@ -39,7 +51,7 @@ type member struct {
 // start starts a cluster of one agent.
 func start(t *testing.T, flags ...string) *member {
 	t.Helper()
-	m := launch(t, "", append([]string{"--dev", "--bind-addr", free(t), "--rpc-port", portOf(free(t))}, flags...)...)
+	m := launch(t, "", append([]string{"--dev", "--bind-addr", networktest.Address(t), "--rpc-port", networktest.Port(t)}, flags...)...)
 	m.ready()
 	return m
 }
@@ -47,23 +59,20 @@ func start(t *testing.T, flags ...string) *member {
 // startServers starts a cluster of several.
 func startServers(t *testing.T, n int) (all []*member) {
 	t.Helper()
-	p, err := programs()
+	program := build(t)
+	secret, err := exec.Command(program, "keygen").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	secret, err := exec.Command(p.Agent, "keygen").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("ORRERY_ENCRYPT", strings.TrimSpace(string(secret)))
-	first := free(t)
+	first := networktest.Address(t)
 	for i := range n {
 		name, gossip := fmt.Sprintf("s%d", i+1), first
 		if i > 0 {
-			gossip = free(t)
+			gossip = networktest.Address(t)
 		}
 		all = append(all, launch(t, name, "--server", "--bootstrap-expect", strconv.Itoa(n), "--node-name", name,
-			"--bind-addr", gossip, "--rpc-port", portOf(free(t)), "--retry-join", first, "--data-dir", "data"))
+			"--encrypt", strings.TrimSpace(string(secret)),
+			"--bind-addr", gossip, "--rpc-port", networktest.Port(t), "--retry-join", first, "--data-dir", "data"))
 	}
 	for _, m := range all {
 		m.ready()
@@ -74,14 +83,15 @@ func startServers(t *testing.T, n int) (all []*member) {
 // launch starts an agent with these flags.
 func launch(t *testing.T, name string, flags ...string) *member {
 	t.Helper()
-	p, err := programs()
-	if err != nil {
-		t.Fatal(err)
-	}
-	m := &member{t: t, name: name, url: "http://" + free(t) + "/"}
-	cmd := exec.Command(p.Agent, append([]string{"agent", "--http-addr", strings.Trim(m.url, "htp:/")}, flags...)...)
+	program := build(t)
+	m := &member{t: t, name: name, url: "http://" + networktest.Address(t) + "/"}
+	cmd := exec.Command(program, append([]string{"agent", "--http-addr", strings.Trim(m.url, "htp:/")}, flags...)...)
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(os.Environ(), "TMPDIR="+cmd.Dir, "HOME="+cmd.Dir)
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Pdeathsig: syscall.SIGTERM, // a test that times out runs no cleanup
+		Setsid:    true,            // Linux shares the processors among sessions, so its rehearsals need not yield to other tests
+	}
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
 	if err := cmd.Start(); err != nil {
@@ -132,18 +142,6 @@ func leaderOf(servers []*member) *member {
 	return nil
 }
 
-func portOf(addr string) string { return strings.TrimPrefix(addr, "127.0.0.1:") }
-
-// free returns an unused loopback address.
-func free(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 func (m *member) until(what string, so func() bool) {
 	m.t.Helper()
 	for end := time.Now().Add(2 * time.Minute); !so(); time.Sleep(50 * time.Millisecond) {
@@ -187,11 +185,8 @@ func (m *member) run(job string, times int) {
 // apply writes the jobs of a file.
 func (m *member) apply(file string) {
 	m.t.Helper()
-	p, err := programs()
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	if said, err := exec.Command(p.Agent, "job", "apply", "-f", file, "--addr", m.url).CombinedOutput(); err != nil {
+	program := build(m.t)
+	if said, err := exec.Command(program, "job", "apply", "-f", file, "--addr", m.url).CombinedOutput(); err != nil {
 		m.t.Fatalf("apply %s: %v\n%s", file, err, said)
 	}
 }

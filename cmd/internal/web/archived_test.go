@@ -15,6 +15,7 @@ import (
 
 func TestPagesContinueInTheArchive_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	dir, m := t.TempDir(), start(t)
 	m.ask("PUT", "v1/archive", fmt.Sprintf(`{"url":"file://%s"}`, dir))
 	m.ask("POST", "v1/jobs", `{"name":"report","schedule":"@manually","command":"echo all is well","history":1}`)

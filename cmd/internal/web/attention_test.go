@@ -34,6 +34,7 @@ const troubles = `
 
 func TestFromTroubleToItsCure_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	dir, refuses := t.TempDir(), httptest.NewServer(http.NotFoundHandler())
 	defer refuses.Close()
 	up := func() {

@@ -12,6 +12,7 @@ import (
 // TestLabelsStayOnTheirAxis_long draws the last minute at each second, so that its one label visits every place.
 func TestLabelsStayOnTheirAxis_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	b := open(t, start(t), "executions")
 	b.Wait(drawn)
 	b.Look(390, 844, false)

@@ -27,19 +27,20 @@ func open(t *testing.T, m *member, path string) *browsertest.Tab {
 // fail, fixed, and due at the right time.
 func TestFromAMistakeToAJobThatWorks_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	b := open(t, start(t), "new")
 	const job = "name: report\nschedule: %s\ntimezone: Europe/Berlin\nexecutor: shell\ncommand: |\n  echo begun; sleep 1; echo counted; %s\n"
-	b.Fill("Definition", fmt.Sprintf(job, "61 2 28 3 *", "exit 3"))
+	b.Fill("Definition", fmt.Sprintf(job, "0 61 2 28 3 * 2100", "exit 3"))
 	b.Says("61")
 	b.Expect("400") // which the browser logs
 	b.Says("line 2")
-	b.Fill("Definition", fmt.Sprintf(job, "30 2 28 3 *", "exit 3"))
-	b.Says("at 02:30 on the 28th of March, Europe/Berlin")
+	b.Fill("Definition", fmt.Sprintf(job, "0 30 2 28 3 * 2100", "exit 3"))
+	b.Says("at 02:30 on the 28th of March")
 	b.Press("Save")
 	b.Press("Run it now")
 	b.Press("Run")
 	b.Wait(`location.hash.startsWith("#/jobs/report")`)
-	b.Says("2027") // the night of the DST change
+	b.Says("2100") // the night of the DST change
 	b.Wait(`document.querySelector("main").innerText.match(/03:00|does not exist|clock/)`)
 	b.Press("report 1")
 	b.Says("begun")
@@ -61,6 +62,7 @@ func TestFromAMistakeToAJobThatWorks_long(t *testing.T) {
 // TestTwoPeopleEditOneJob_long: no edit is lost or overwritten unseen.
 func TestTwoPeopleEditOneJob_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"shared","schedule":"@daily","executor":"shell","command":"true","owner":"anna"}`)
 	browser := browsertest.Start(t)
@@ -82,12 +84,10 @@ func TestTwoPeopleEditOneJob_long(t *testing.T) {
 // TestReadersCannotChangeAnything_long: they see everything, and why the buttons are disabled.
 func TestReadersCannotChangeAnything_long(t *testing.T) {
 	longtest.Only(t)
-	p, err := programs()
-	if err != nil {
-		t.Fatal(err)
-	}
+	t.Parallel()
+	program := build(t)
 	token := func(name, scope string) (secret, line string) {
-		create := exec.Command(p.Agent, "token", "create", name, "--scope", scope)
+		create := exec.Command(program, "token", "create", name, "--scope", scope)
 		var said bytes.Buffer
 		create.Stderr = &said
 		out, err := create.Output()
@@ -134,6 +134,7 @@ func TestReadersCannotChangeAnything_long(t *testing.T) {
 // TestMarkupStaysText_long: a job's name, output and errors cannot inject markup.
 func TestMarkupStaysText_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := start(t)
 	const evil = `<img src=x onerror=window.taken=1><script>window.taken=1</script>&amp;`
 	quoted := strings.ReplaceAll(strings.ReplaceAll(evil, `\`, `\\`), `"`, `\"`)
@@ -156,6 +157,7 @@ func TestMarkupStaysText_long(t *testing.T) {
 // TestThePageSurvivesAFailover_long: it says that no job starts, then names the new leader, and keeps working.
 func TestThePageSurvivesAFailover_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	servers := startServers(t, 3)
 	leader := leaderOf(servers)
 	var shown *member
@@ -190,8 +192,8 @@ func TestThePageSurvivesAFailover_long(t *testing.T) {
 	b.Wait(`[...document.querySelectorAll(".dues time")].every((due) => due.textContent === "on hold") && !/due (in|now)/i.test(document.querySelector(".state").innerText)`)
 }
 
-// TestAThousandEventsASecondLeaveThePageCalm_long: it gets one digest a second.
-func TestAThousandEventsASecondLeaveThePageCalm_long(t *testing.T) {
+// TestAThousandEventsASecondLeaveThePageCalm_alone: it gets one digest a second.
+func TestAThousandEventsASecondLeaveThePageCalm_alone(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	var jobs []string
@@ -221,8 +223,9 @@ func TestAThousandEventsASecondLeaveThePageCalm_long(t *testing.T) {
 // TestWhyNothingRan_long: a job's page explains a due time that has no execution.
 func TestWhyNothingRan_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	b := open(t, start(t), "new")
-	b.Fill("Definition", "name: report\nschedule: \"0 30 2 * * *\"\nexecutor: shell\ncommand: \"true\"\n")
+	b.Fill("Definition", "name: report\nschedule: \"0 30 2 * * * 2020,2100\"\nexecutor: shell\ncommand: \"true\"\n")
 	b.Press("Save")
 	b.Press("Did it run?")
 	b.Says("The job has not been due yet.")

@@ -19,6 +19,7 @@ import (
 // TestCalendarsPausesAndDates_long follows an operator through the pages, on one agent.
 func TestCalendarsPausesAndDates_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	playStories(t, []story{
 		{"a calendar is written and moves a job", editsACalendar}, {"a calendar runs out", warnsOfACalendar},
 		{"a pause is planned", plansAPause}, {"a pause is ended", endsAPause}, {"a job is skipped and disabled", skipsAJob},

@@ -74,6 +74,7 @@ func askForSuggestions(b *browsertest.Tab) {
 
 func TestTheEditorCompletes_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	b := o.enter(t, o.issue("shop", "write"), "new")
 	b.Expect("400") // the preview of a text that is not finished
@@ -147,6 +148,7 @@ func TestTheEditorCompletes_long(t *testing.T) {
 // Each template is accepted as it is, once the job and the secret that it names exist.
 func TestEveryTemplateIsValid_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	o.ask("PUT", "v1/secrets/my-key", `{"value":"a key for the webhook 0123456789"}`)
 	b := o.enter(t, rootToken, "new")

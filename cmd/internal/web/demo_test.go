@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
@@ -18,11 +19,8 @@ import (
 // startDemo runs orrery demo until the test ends.
 func startDemo(t *testing.T) *member {
 	t.Helper()
-	p, err := programs()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(p.Agent, "demo", "--port", "0")
+	program := build(t)
+	cmd := exec.Command(program, "demo", "--port", "0")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err == nil {
@@ -50,6 +48,8 @@ func startDemo(t *testing.T) *member {
 // TestDemo_long follows the demo's tour in the browser, and takes the README's picture on the way.
 func TestDemo_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
+	longtest.Avoid(t, "TZ=Europe/Berlin 0 1 * * *", 3*time.Minute) // the nightly chain would add a date
 	m := startDemo(t)
 	b := open(t, m, "jobs/morning-report")
 	b.Says("This is a demo.")

@@ -11,6 +11,7 @@ import (
 
 func TestAHistoryThatIsCutShortSaysSo_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"report","command":"true","history":4,"params":{"customer":{}}}`)
 	for customer := range 6 {

@@ -15,6 +15,7 @@ import (
 // TestItems_long follows an operator through the pages of a job with each.
 func TestItems_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	playStories(t, []story{{"a thousand items stop, and are repaired", repairsItems}, {"a list is wrong", showsABadList}})
 }
 

@@ -21,6 +21,7 @@ import (
 // TestTheJobsPage_long: it says what starts a job and what holds it, and begins with the history.
 func TestTheJobsPage_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	playStories(t, []story{
 		{"a pause begins later", showsALaterPause}, {"a webhook is called", showsAWebhook}, {"a file arrives", showsAFile},
 		{"a job elsewhere pings", showsThePingLine}, {"the history comes first", beginsWithTheHistory}, {"parameters change places", comparesTheOrder},
@@ -118,7 +119,7 @@ func showsThePingLine(m *member, b *browsertest.Tab) {
 }
 
 func beginsWithTheHistory(m *member, b *browsertest.Tab) {
-	m.ask("POST", "v1/jobs:apply", `[{"name":"export","description":"Exports the orders","schedule":"@yearly","command":"echo exported"},{"name":"load","parent_job":"export","command":"true"}]`)
+	m.ask("POST", "v1/jobs:apply", `[{"name":"export","description":"Exports the orders","schedule":"0 0 0 1 1 * 2100","command":"echo exported"},{"name":"load","parent_job":"export","command":"true"}]`)
 	m.run("export", 12)
 	goTo(b, "jobs/export")
 	shows(b, ".job-head", "echo exported")
@@ -151,11 +152,8 @@ func comparesTheOrder(m *member, b *browsertest.Tab) {
 
 // startShop starts an agent with the scope shop. It returns it with an admin's token, and a token of the support staff.
 func startShop(t *testing.T) (m *member, support string) {
-	p, err := programs()
-	if err != nil {
-		t.Fatal(err)
-	}
-	create := exec.Command(p.Agent, "token", "create", "admin", "--scope", "admin")
+	program := build(t)
+	create := exec.Command(program, "token", "create", "admin", "--scope", "admin")
 	var said bytes.Buffer
 	create.Stderr = &said
 	secret, err := create.Output()
@@ -175,6 +173,7 @@ func startShop(t *testing.T) (m *member, support string) {
 // TestSupportResendsAnInvoice_long takes four clicks from the first page, and two more find it again among later runs.
 func TestSupportResendsAnInvoice_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m, support := startShop(t)
 	m.ask("PUT", "v1/jobs/resend-invoice", `
 scope: shop
@@ -262,6 +261,7 @@ func wantWholeWords(b *browsertest.Tab, width int64) {
 // TestNoWordIsBroken_long: no page squeezes a header or a cell until its words break.
 func TestNoWordIsBroken_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m, browser := startCompany(t), browsertest.Start(t)
 	for name, path := range pages {
 		t.Run(name, func(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 // directory is the example provider's storage. It puts its first user into groups, and its second into another.
@@ -49,14 +50,14 @@ read: [support]
 
 // company starts a member with two teams, and a real provider on another site: localhost.
 func company(t *testing.T) *member {
-	site, address := httptest.NewUnstartedServer(nil), free(t)
-	issuer := "http://localhost:" + portOf(site.Listener.Addr().String()) + "/"
+	site, address := httptest.NewUnstartedServer(nil), networktest.Address(t)
+	issuer := "http://" + strings.Replace(site.Listener.Addr().String(), "127.0.0.1", "localhost", 1) + "/"
 	clients := map[string]*storage.Client{"orrery": storage.WebClient("orrery", "secret", "http://"+address+"/v1/callback")}
 	site.Config.Handler = exampleop.SetupServer(issuer, directory{storage.NewStorageWithClients(storage.NewUserStore(issuer), clients)}, slog.New(slog.DiscardHandler), false)
 	site.Start()
 	t.Cleanup(site.Close)
 
-	m := launch(t, "", "--dev", "--bind-addr", free(t), "--rpc-port", portOf(free(t)), "--api-token", auth.TokenLine("root", "admin", "of root"),
+	m := launch(t, "", "--dev", "--bind-addr", networktest.Address(t), "--rpc-port", networktest.Port(t), "--api-token", auth.TokenLine("root", "admin", "of root"),
 		"--http-addr", address, "--external-url", "http://"+address, "--oidc-issuer", issuer, "--oidc-client-id", "orrery", "--oidc-client-secret", "secret")
 	m.url, m.token = "http://"+address+"/", "of root"
 	m.ready()
@@ -77,6 +78,7 @@ func logIn(b *browsertest.Tab, user string) {
 
 func TestATeamLogsIn_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m, browser := company(t), browsertest.Start(t)
 	visit := func(t *testing.T, address string) *browsertest.Tab {
 		b := browsertest.Open(t, browser, address, "http://")
@@ -151,13 +153,10 @@ func TestATeamLogsIn_long(t *testing.T) {
 
 // commandLine logs a command in, through its port and by pasting, and out again.
 func commandLine(t *testing.T, m *member, visit func(*testing.T, string) *browsertest.Tab) {
-	p, err := programs()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := build(t)
 	home := t.TempDir()
 	orrery := func(args ...string) *exec.Cmd {
-		cmd := exec.CommandContext(t.Context(), p.Agent, args...)
+		cmd := exec.CommandContext(t.Context(), program, args...)
 		cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+home, "ORRERY_ADDR="+m.url, "ORRERY_TOKEN=", "BROWSER=true", "SSH_CONNECTION=", "CI=")
 		return cmd
 	}

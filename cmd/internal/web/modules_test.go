@@ -133,15 +133,15 @@ var modules = map[string]struct{ script, want string }{
 	"what is crowded, beside what is always so": {`
 		const { sentence } = await import("/ui/calendar/heatmap.js");
 		const says = (...counts) => sentence({
-			buckets: counts.map((count, i) => ({ at: new Date(Date.UTC(2026, 11, 22, i)).toISOString(), count, jobs: [] })).filter(({ count }) => count),
+			buckets: counts.map((count, i) => ({ at: new Date(Date.UTC(2020, 11, 22, i)).toISOString(), count, jobs: [] })).filter(({ count }) => count),
 			total: counts.reduce((a, b) => a + b), cut: false,
 		}, "UTC");
 		return [says(0, 0), says(1, 0, 2), says(514, 514, 515), says(100, 100, 900, 100), says(0, 0, 40)].join("\n");`,
 		`Nothing is due on these days.
 3 job starts, never many at once.
 1 543 job starts, spread evenly over the hours.
-1 200 job starts. The busiest hour is Tue 22 Dec, 02:00, with 900 starts.
-40 job starts. The busiest hour is Tue 22 Dec, 02:00, with 40 starts.`},
+1 200 job starts. The busiest hour is Tue 22 Dec 2020, 02:00, with 900 starts.
+40 job starts. The busiest hour is Tue 22 Dec 2020, 02:00, with 40 starts.`},
 	"days with a DST change": {`
 		const { hourOf, midnight } = await import("/ui/time.js");
 		const zone = "Europe/Berlin";

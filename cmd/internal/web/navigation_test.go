@@ -14,6 +14,7 @@ import (
 // TestBackRestoresTheScrollPosition_long in a long list, though its rows load after the page.
 func TestBackRestoresTheScrollPosition_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := start(t)
 	var jobs []string
 	for i := range 300 {

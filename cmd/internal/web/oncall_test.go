@@ -31,6 +31,7 @@ type night struct {
 // fail at first, in that order.
 func TestANightOnCall_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	n := night{m: start(t), browser: browsertest.Start(t), fixed: t.TempDir()}
 	var jobs []string
 	for i := range 24 {

@@ -15,6 +15,7 @@ import (
 // TestParametersRepairsAndResources_long follows an operator through the pages, on one agent.
 func TestParametersRepairsAndResources_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	playStories(t, []story{
 		{"a run gets parameters", givesParameters}, {"a run is booked and cancelled", booksARun}, {"failed bookings are retried", retriesBookings},
 		{"a chain is repaired", repairsAChain}, {"a run that waits is released", releasesARun}, {"a resource shows who holds it", sharesAResource},
@@ -149,8 +150,8 @@ func repairsAChain(m *member, b *browsertest.Tab) {
 
 // releasesARun: a run that waits for another job starts anyway, and as a backfill's it is not late.
 func releasesARun(m *member, b *browsertest.Tab) {
-	m.ask("POST", "v1/jobs:apply", `[{"name":"import","schedule":"0 6 1 1 *","tags":{"rack":"none"},"command":"true"},
-		{"name":"digest","schedule":"0 8 1 1 *","wait_for":[{"job":"import"}],"command":"true"}]`)
+	m.ask("POST", "v1/jobs:apply", `[{"name":"import","schedule":"0 0 6 1 1 * 2024,2100","tags":{"rack":"none"},"command":"true"},
+		{"name":"digest","schedule":"0 0 8 1 1 * 2024,2100","wait_for":[{"job":"import"}],"command":"true"}]`)
 	m.ask("POST", "v1/backfills", `{"jobs":["import","digest"],"from":"2024-01-01","to":"2024-01-01"}`)
 	goTo(b, "executions/"+executionsOf(m, "digest", "waiting=true")[0].ID)
 	b.Says("It is waiting for import")

@@ -12,6 +12,7 @@ import (
 
 func TestATeamShowsAndEditsItsPipelines_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	o.ask("POST", "v1/jobs:apply", `
 scope: finance

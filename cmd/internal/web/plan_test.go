@@ -21,6 +21,7 @@ import (
 // Twelve jobs start at 02:00 on a distant day, so nothing depends on the time of the test.
 func TestWritingAndPlanning_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	agent, browser := start(t, "--slots", "2"), browsertest.Start(t)
 	jobs := []string{`{"name":"poll","schedule":"0 0 * 9 3 * 2100","executor":"shell","command":"true","metadata":{"orrery/move":"1s"}}`}
 	for i := range 12 {

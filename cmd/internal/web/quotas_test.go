@@ -11,6 +11,7 @@ import (
 
 func TestATeamSeesItsQuotasFill_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	o.ask("POST", "v1/jobs:apply", `
 - {scope: shop, description: The web shop, run_as: any, write: [shop-devs], quotas: {jobs: 12, runs: 1, bookings: 5000, tokens: 1}}

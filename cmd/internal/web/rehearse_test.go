@@ -9,10 +9,11 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestTryAChangeBeforeItIsSaved_long is the way from a job to what a change would do tomorrow: with a mistake,
+// TestTryAChangeBeforeItIsSaved_alone is the way from a job to what a change would do tomorrow: with a mistake,
 // then without, and back from a link.
-func TestTryAChangeBeforeItIsSaved_long(t *testing.T) {
+func TestTryAChangeBeforeItIsSaved_alone(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := start(t)
 	b := open(t, m, "rehearse")
 	b.Press("Run the rehearsal")
@@ -48,9 +49,10 @@ func TestTryAChangeBeforeItIsSaved_long(t *testing.T) {
 	b.Check("nothing is asked again", `document.querySelector(".under-way").hidden`)
 }
 
-// TestWhatThePageOffersCanBeRehearsed_long rehearses each kind of failure that the form offers.
-func TestWhatThePageOffersCanBeRehearsed_long(t *testing.T) {
+// TestWhatThePageOffersCanBeRehearsed_alone rehearses each kind of failure that the form offers.
+func TestWhatThePageOffersCanBeRehearsed_alone(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"beat","schedule":"* * * * *","executor":"shell","command":"true"}`)
 	browser := browsertest.Start(t)
@@ -70,9 +72,10 @@ func TestWhatThePageOffersCanBeRehearsed_long(t *testing.T) {
 	}
 }
 
-// TestARehearsalCanBeCancelled_long: it would take long, and the next one does not wait for it.
-func TestARehearsalCanBeCancelled_long(t *testing.T) {
+// TestARehearsalCanBeCancelled_alone: it would take long, and the next one does not wait for it.
+func TestARehearsalCanBeCancelled_alone(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"beat","schedule":"* * * * * *","executor":"shell","command":"true"}`)
 	b := open(t, m, "rehearse?hours=168")

@@ -11,6 +11,7 @@ import (
 
 func TestTheOutputOfManyRunsIsSearched_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"billing","schedule":"@manually","command":"sh -c 'seq 2000; echo \"ERROR (db): <b>timeout</b> after 30 s\"; seq 2000'"}`)
 	m.ask("POST", "v1/jobs", `{"name":"quiet","schedule":"@manually","command":"echo all is well"}`)

@@ -3,6 +3,7 @@
 package web_test
 
 import (
+	"flag"
 	"fmt"
 	"testing"
 
@@ -30,6 +31,8 @@ func playStories(t *testing.T, stories []story) {
 		})
 	}
 }
+
+var pictures = flag.String("pictures", "", "write what the pages look like into this folder")
 
 // inspect checks the page as it is now, and draws it in every size if -pictures is set.
 func inspect(b *browsertest.Tab, name string) {

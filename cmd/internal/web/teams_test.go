@@ -105,6 +105,7 @@ func selectIn(b *browsertest.Tab, value string) {
 
 func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	o.as(t, "run", o.issue("shop", "run"), "teams", func(_ *testing.T, b *browsertest.Tab) {
 		offers(b, "Teams, Jobs of shop")
@@ -143,6 +144,7 @@ func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
 		offers(b, "Teams, Secrets, Tokens, New team, Jobs of finance, Edit finance, Jobs of my-team, Edit my-team, Jobs of shop, Edit shop")
 		inspect(b, "teams")
 		b.Press("Edit my-team")
+		expectGone(o.member, b, "v1/scopes/my-team")
 		b.Press("Delete")
 		b.Press("Delete")
 		offers(b, "Teams, Secrets, Tokens, New team, Jobs of finance, Edit finance, Jobs of shop, Edit shop")
@@ -160,6 +162,7 @@ func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
 
 func TestSecretsAreSetReplacedAndDeleted_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	b := o.enter(t, rootToken, "secrets")
 	// printed checks the value that a job gets. The output would mask it, unless it is changed.
@@ -215,6 +218,7 @@ func TestSecretsAreSetReplacedAndDeleted_long(t *testing.T) {
 
 func TestATokenIsShownOnceAndRevoked_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	b := o.enter(t, rootToken, "tokens")
 	b.Says("There are no tokens.")
@@ -253,6 +257,7 @@ func TestATokenIsShownOnceAndRevoked_long(t *testing.T) {
 
 func TestAPersonsLoginsAndTokensAreRevoked_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	m := company(t)
 	m.ask("PUT", "v1/scopes/*", `{"admin": ["support"]}`)
 	b := browsertest.Open(t, browsertest.Start(t), m.page("tokens"), "http://")
@@ -278,6 +283,7 @@ func TestAPersonsLoginsAndTokensAreRevoked_long(t *testing.T) {
 
 func TestTheAccountMenuCoversNothingAndCloses_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	b := o.enter(t, o.issue("shop", "write"), "new")
 	const closed = `!document.querySelector(".menu").checkVisibility() && document.querySelector(".me").ariaExpanded === "false"`
@@ -304,6 +310,7 @@ func TestTheAccountMenuCoversNothingAndCloses_long(t *testing.T) {
 
 func TestFindFindsEachKind_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	o.ask("POST", "v1/jobs/shop-resend/bookings?key=ticket-5512&at=2100-01-01", "")
 	o.ask("POST", "v1/jobs/payroll/bookings?key=ticket-5513&at=2100-01-01", "")

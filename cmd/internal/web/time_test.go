@@ -23,6 +23,7 @@ import (
 // TestWindowsDatesAndZones_long imports holidays, and checks that the views of time tell the truth.
 func TestWindowsDatesAndZones_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	playStories(t, []story{
 		{"the form of a pause refuses mistakes", refusesABadPause},
 		{"the pause of one job is its own matter", keepsAJobsPauseToItself}, {"holidays are imported and seen in a month", importsHolidays},
@@ -71,6 +72,8 @@ func namedOf(m *member, kind string) (all []api.NamedView) {
 // to choose the team.
 func TestAWindowIsPlannedFromAPhone_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
+	longtest.Avoid(t, "0 22 * * *", 3*time.Minute) // the form would offer the next evening
 	agent := start(t, "--api-token", auth.TokenLine("root", "admin", "of root"))
 	agent.token = "of root"
 	agent.ask("POST", "v1/jobs:apply", `[{"scope":"shop","run_as":["any"]},{"scope":"finance","run_as":["any"]},

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"testing"
 	"testing/fstest"
+
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // get asks for a file; headers are pairs of a name and a value.

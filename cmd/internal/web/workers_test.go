@@ -12,6 +12,7 @@ import (
 
 func TestARemoteWorkerFromItsTokenToItsRemoval_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	o := newOffice(t)
 	b := o.enter(t, rootToken, "tokens")
 	b.Press("New token")

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 func TestReleaseIdentifiesTheCommit(t *testing.T) {

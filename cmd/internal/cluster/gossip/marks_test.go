@@ -11,6 +11,7 @@ import (
 
 // A server that accepts its tags can also set every mark later, and can restart with its cluster id.
 func TestLongestTagsLeaveSpaceForMarks(t *testing.T) {
+	t.Parallel()
 	const cluster = "ABCDEFGH-IJKL" // of a recovered cluster
 	w := &world{t, networktest.NewMemory()}
 	server := func(c *gossip.Config) { c.Server = true }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/lobby"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // conn is a connection from an address that records whether it was closed.

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 

@@ -22,6 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // memory is an archive that can fail.

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"testing"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 

@@ -15,8 +15,10 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 // A deleted directory only costs the output, and the error says so.

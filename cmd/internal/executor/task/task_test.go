@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 func TestMasks(t *testing.T) {

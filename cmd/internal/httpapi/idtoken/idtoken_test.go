@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/idtoken/idtokentest"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 var (

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
@@ -36,7 +37,7 @@ func TestRemoteWorkersAreMeasured_long(t *testing.T) {
 	}
 }
 
-func TestARealClusterIsMeasured_long(t *testing.T) {
+func TestARealClusterIsMeasured_alone(t *testing.T) {
 	longtest.Only(t)
 	programs, err := live.Build{}.Make(t.Context()) // as slow as the compiler
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -20,35 +19,9 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
-
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 var waitTimeout = flag.Duration("patience", 2*time.Minute, "how long a page may take to do what a test waits for")
-
-// Start starts a browser that ends with the test.
-func Start(t *testing.T) context.Context {
-	t.Helper()
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		path, err := exec.LookPath(name)
-		if err != nil {
-			continue
-		}
-		options := append(chromedp.DefaultExecAllocatorOptions[:],
-			chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WindowSize(1340, 900), chromedp.UserDataDir(t.TempDir()),
-			chromedp.DisableGPU, chromedp.Env("LANG=C.UTF-8"), chromedp.WSURLReadTimeout(2*time.Minute))
-		ctx, cancel := chromedp.NewExecAllocator(t.Context(), options...)
-		t.Cleanup(cancel)
-		ctx, cancel = chromedp.NewContext(ctx)
-		t.Cleanup(cancel)
-		if err := chromedp.Do(ctx); err != nil {
-			t.Fatalf("start %s: %v", path, err)
-		}
-		return ctx
-	}
-	longtest.Missing(t, "chromium", "apt-get install chromium")
-	return nil
-}
 
 // Tab is an open page.
 type Tab struct {

@@ -1,7 +1,8 @@
 // Package longtest decides which tests run where. A test's name selects it:
 //
 //	TestName          go test ./...
-//	TestName_long     make test-long: real clusters, browsers, brokers and the sandbox
+//	TestName_long     make test-long: real clusters, browsers and brokers, beside other tests; or make test-sandbox
+//	TestName_alone    make test-alone: the same, for tests that measure time or need idle processors
 //	TestName_upgrade  make upgrade-test, which builds the former releases
 //
 // Tests skip themselves only through this package or under -short, so each of them runs in CI.
@@ -18,12 +19,12 @@ import (
 	"testing"
 )
 
-// Only skips the test unless LONG is set, as in `make test-long`. The test's name must end in _long.
+// Only skips the test unless LONG is set, as in `make test-long`. The test's name must end in _long or _alone.
 func Only(t testing.TB) {
 	t.Helper()
-	requireSuffix(t, "_long")
+	requireSuffix(t, "_long", "_alone")
 	if os.Getenv("LONG") == "" {
-		t.Skip("slow test: make test-long runs it")
+		t.Skip("slow test: LONG=1 runs it")
 	}
 }
 
@@ -38,10 +39,11 @@ func Former(t testing.TB) (program string) {
 	return program
 }
 
-func requireSuffix(t testing.TB, suffix string) {
+func requireSuffix(t testing.TB, suffixes ...string) {
 	t.Helper()
-	if name, _, _ := strings.Cut(t.Name(), "/"); !strings.HasSuffix(name, suffix) {
-		t.Fatalf("nothing would run this test: rename it to %s%s", name, suffix)
+	name, _, _ := strings.Cut(t.Name(), "/")
+	if !slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) }) {
+		t.Fatalf("nothing would run this test: rename it to %s%s", name, suffixes[0])
 	}
 }
 
@@ -82,8 +84,11 @@ func appendLine(path, line string) error {
 
 // SideBySide allows four parallel tests per processor. Call it first in TestMain of packages whose tests mostly
 // wait for members and processes. The flag -parallel takes precedence.
-func SideBySide() {
-	if err := flag.Set("test.parallel", strconv.Itoa(4*runtime.GOMAXPROCS(0))); err != nil {
+func SideBySide() { PerProcessor(4) }
+
+// PerProcessor is like [SideBySide] with n tests per processor.
+func PerProcessor(n int) {
+	if err := flag.Set("test.parallel", strconv.Itoa(n*runtime.GOMAXPROCS(0))); err != nil {
 		panic("longtest: " + err.Error())
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // fake is a test that records how it ends.
@@ -44,6 +46,8 @@ func TestNamesSelectTests(t *testing.T) {
 		{"TestA_long/part", "1", Only, "ran"},
 		{"TestA", "", Only, "failed"},
 		{"TestA/part_long", "1", Only, "failed"},
+		{"TestA_alone", "", Only, "skipped"},
+		{"TestA_alone", "1", Only, "ran"},
 		{"TestA_upgrade", "", former, "skipped"},
 		{"TestA_upgrade", "orrery", former, "ran"},
 		{"TestA_long", "", former, "failed"},

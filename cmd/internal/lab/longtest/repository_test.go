@@ -19,6 +19,9 @@ import (
 
 const root = "../../../.."
 
+// onlyDraws is the file behind `make pictures`. It checks nothing.
+const onlyDraws = "cmd/internal/web/pictures_test.go"
+
 // TestEveryTestRunsInCI compares the tests of all modules with the go test commands of the make targets that .ci/run
 // calls.
 func TestEveryTestRunsInCI(t *testing.T) {
@@ -28,7 +31,7 @@ func TestEveryTestRunsInCI(t *testing.T) {
 	isTest := regexp.MustCompile(`^(Test|Fuzz|Example)`)
 	tests := 0
 	for name, file := range goFiles(t, token.NewFileSet()) {
-		if !strings.HasSuffix(name, "_test.go") {
+		if !strings.HasSuffix(name, "_test.go") || name == onlyDraws {
 			continue
 		}
 		built, err := ci.MatchFile(filepath.Join(root, path.Dir(name)), path.Base(name))
@@ -87,13 +90,15 @@ func testCommands(t *testing.T) (commands []command) {
 	return commands
 }
 
+var needsLong = regexp.MustCompile(`_(long|alone)$`)
+
 // runs reports whether the command selects a test of a folder, and sets the variable that the test's name asks for.
 func (c command) runs(folder, test string) bool {
 	has := func(prefix string) bool {
 		return slices.ContainsFunc(c.words, func(word string) bool { return strings.HasPrefix(word, prefix) })
 	}
 	switch {
-	case strings.HasSuffix(test, "_long") && !has("LONG=1"), strings.HasSuffix(test, "_upgrade") && !has("LIVE_FORMER="):
+	case needsLong.MatchString(test) && !has("LONG=1"), strings.HasSuffix(test, "_upgrade") && !has("LIVE_FORMER="):
 		return false
 	case !regexp.MustCompile(c.run).MatchString(test), c.skip != "" && regexp.MustCompile(c.skip).MatchString(test):
 		return false
@@ -151,6 +156,29 @@ func maySkip(n ast.Node) bool {
 		return strings.Contains(types.ExprString(n.Type), "*rapid.T")
 	}
 	return false
+}
+
+// TestTestsDependOnNoCaller demands the imports that fix the environment and the seed.
+func TestTestsDependOnNoCaller(t *testing.T) {
+	const module = "github.com/orrery-scheduler/orrery/"
+	const hermetic, fixedSeed, rapid = "cmd/internal/lab/hermetic", "internal/fixedseed", "pgregory.net/rapid"
+	tests := map[string][]*ast.File{} // by folder
+	for name, file := range goFiles(t, token.NewFileSet()) {
+		if strings.HasSuffix(name, "_test.go") {
+			tests[path.Dir(name)] = append(tests[path.Dir(name)], file)
+		}
+	}
+	for folder, files := range tests {
+		uses := func(name string) bool {
+			return slices.ContainsFunc(files, func(file *ast.File) bool { return imports(file, name) })
+		}
+		if strings.HasPrefix(folder, "cmd/") && folder != hermetic && !uses(module+hermetic) {
+			t.Errorf("%s: the tests get their caller's environment: import _ %q", folder, module+hermetic)
+		}
+		if uses(rapid) && !uses(module+fixedSeed) {
+			t.Errorf("%s: rapid draws other cases in each run: import _ %q", folder, module+fixedSeed)
+		}
+	}
 }
 
 func imports(file *ast.File, path string) bool {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/sim"
 )
 

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // TestFind covers a checkout and a program built from one; .ci/install covers a release.

@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/nosync"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // Only some users are refused a port, and not those who run all tests.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/leodido/go-syslog/v4/rfc5424"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 

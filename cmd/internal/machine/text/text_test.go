@@ -17,8 +17,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 func inUTF16(s string, order binary.AppendByteOrder) string {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // TestNewerZonesOfTheHostAreUsed uses a directory laid out as distributions do. As in the program, it must run before

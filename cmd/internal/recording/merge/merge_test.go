@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
 	"github.com/orrery-scheduler/orrery/scenarios"
@@ -56,12 +58,10 @@ func verdict(r *sim.Result, name string) promise.Verdict {
 	return r.Verdicts[i]
 }
 
-// TestRecordingsAreJudgedLikeTheRun checks that promises which held in a run hold in its recordings, even without
+// TestRecordingsAreJudgedLikeTheRun_long checks that promises which held in a run hold in its recordings, even without
 // their start or the end of the servers' parts.
-func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes its time, in one goroutine")
-	}
+func TestRecordingsAreJudgedLikeTheRun_long(t *testing.T) {
+	longtest.Only(t)
 	for _, name := range []string{"leader-failover", "retry", "chain", "partition", "holidays", "maintenance"} {
 		t.Run(name, func(t *testing.T) {
 			s := load(t, name)

@@ -9,6 +9,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // pieces is an output. A piece that begins with ! was written to stderr.

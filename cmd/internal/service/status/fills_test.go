@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )

@@ -1,4 +1,4 @@
 name: nearly-shell
-schedule: "@yearly"
+schedule: "0 0 0 1 1 * 2197-2199"
 executor: shel
 executor_config: {command: "true"}

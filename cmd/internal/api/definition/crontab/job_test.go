@@ -9,6 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 func jobsOf(t *testing.T, text string, system bool, from Source) ([]api.Job, string) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 // TestMain lets the test's program be the plugin.

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
@@ -54,9 +55,9 @@ func parse(t *testing.T, text string) *scenario.Scenario {
 	return s
 }
 
-// TestAScenarioIsRunAndChecked_long runs a scenario and plants an unassigned process, which must break one
+// TestAScenarioIsRunAndChecked_alone runs a scenario and plants an unassigned process, which must break one
 // promise. Having no date, it may also break waits.
-func TestAScenarioIsRunAndChecked_long(t *testing.T) {
+func TestAScenarioIsRunAndChecked_alone(t *testing.T) {
 	longtest.Only(t)
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {

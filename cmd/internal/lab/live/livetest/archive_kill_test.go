@@ -33,6 +33,7 @@ type archiving struct {
 // time the worker keeps its data, the second time it loses them.
 func TestTheArchiveSurvivesKillsDuringUploads_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := archiving{s3: archivetest.Start(t), cluster: newCluster(t, live.Options{
 		Servers: 3, Agents: 1, Direct: true, Tags: map[string]map[string]string{"m4": {"role": "worker"}}, Settings: map[string]any{"spool-send-every": "1s"},
 	})}

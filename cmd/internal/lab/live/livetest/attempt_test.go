@@ -61,7 +61,9 @@ func (c *cluster) once(job string, x api.Execution) {
 	}
 }
 
-func TestAttemptOutlivesTheLeaderItRunsOn(t *testing.T) {
+func TestAttemptOutlivesTheLeaderItRunsOn_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
 	c := newWorkshop(t, 0, longAfter)
 	leader := c.ready()
 	c.long("survivor", "who", leader.Name, 2, "6s")
@@ -79,6 +81,7 @@ func TestAttemptOutlivesTheLeaderItRunsOn(t *testing.T) {
 
 func TestAttemptOutlivesAnUpgrade_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	build(t) // or skips
 	next := live.Build{Version: "next", Race: race}
 	upgrade, err := next.Make(t.Context())
@@ -111,6 +114,7 @@ func TestAttemptOutlivesAnUpgrade_long(t *testing.T) {
 // TestAttempts_long covers the member failures that make attempts lost.
 func TestAttempts_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newWorkshop(t, 7, lostAfter)
 	on := func(t *testing.T) *cluster { return &cluster{c.Cluster, t, c.job} }
 
@@ -169,6 +173,7 @@ func TestAttempts_long(t *testing.T) {
 // A worker loses power just before a job without retries is started. The other worker runs it, as the first attempt.
 func TestNoAttemptGoesToADeadMember_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newWorkshop(t, 2, longAfter)
 	jobs := []string{"one", "two", "three", "four"} // so that the dead worker is the first choice for some
 	for _, job := range jobs {

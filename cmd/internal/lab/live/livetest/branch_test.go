@@ -130,7 +130,7 @@ http {
 	client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
 	proxy_read_timeout %[1]v; proxy_send_timeout %[1]v; keepalive_timeout %[1]v;
 %s%s}`, idleTimeout, recipe, broken))
-	b.lb.do("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=lb -addext subjectAltName=IP:203.0.113.1 -keyout orrery.key -out orrery.crt")
+	b.lb.do("openssl req -x509 -days 36500 -newkey rsa:2048 -nodes -subj /CN=lb -addext subjectAltName=IP:203.0.113.1 -keyout orrery.key -out orrery.crt")
 	b.lb.start("nginx -p $PWD -c nginx.conf -e stderr")
 }
 

@@ -9,11 +9,11 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
@@ -23,23 +23,18 @@ import (
 // restarts that time.
 const patience = 3 * time.Minute
 
-// Only tests whose clusters mostly wait for the clock are parallel. The others have the machine to themselves.
 func TestMain(m *testing.M) {
 	longtest.SideBySide()
 	m.Run()
 }
 
-var programs = sync.OnceValues(func() (live.Programs, error) {
-	return live.Build{Race: race}.Make(context.Background())
-})
-
-// build builds the agent, once for all tests.
+// build builds the agent.
 func build(t *testing.T) live.Programs {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("it needs real processes and their time")
 	}
-	p, err := programs()
+	p, err := live.Build{Race: race}.Make(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

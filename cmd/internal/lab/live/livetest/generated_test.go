@@ -16,6 +16,7 @@ import (
 // in testdata/generated with it. That is a separate module, so the generator is no dependency of ours.
 func TestAGeneratedClient_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newCluster(t, live.Options{Servers: 1, Direct: true})
 	member, dir := c.up(), t.TempDir()
 	_, _, document, err := member.Exchange(t.Context(), "GET", "/openapi.json", nil, nil)

@@ -5,7 +5,6 @@ package livetest
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -13,6 +12,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -118,6 +118,7 @@ func TestAgentsRefuseToStart(t *testing.T) {
 // TestGarbageChangesNothing_long sends a member data that no member or client would.
 func TestGarbageChangesNothing_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newCluster(t, live.Options{Servers: 1, Direct: true, Settings: map[string]any{
 		"api-token": []string{"tester:admin:" + sha256Hex("right")},
 	}})
@@ -159,7 +160,7 @@ func TestGarbageChangesNothing_long(t *testing.T) {
 	})
 	t.Run("ports", func(t *testing.T) {
 		noise := make([]byte, 64<<10)
-		rand.Read(noise)
+		rand.NewChaCha8([32]byte{1}).Read(noise)
 		for _, port := range []string{"8946", "6868", "8080"} {
 			for _, text := range [][]byte{noise, []byte("GET / HTTP/1.1\r\n\r\n"), []byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + strings.Repeat("\xff", 100)), {0}} {
 				conn, err := net.Dial("tcp", net.JoinHostPort(m.Address(), port))
@@ -232,6 +233,7 @@ func TestGarbageChangesNothing_long(t *testing.T) {
 // TestStrangersStayOut_long has an agent with another key try to join.
 func TestStrangersStayOut_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newCluster(t, live.Options{Servers: 1, Agents: 1, Direct: true, Own: map[string]map[string]any{
 		"m2": {"encrypt": "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="},
 	}})

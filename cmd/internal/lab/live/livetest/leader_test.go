@@ -18,9 +18,9 @@ import (
 // floor is how late the first call under a new leader may be on a busy test machine. orrery bench measures the real figure.
 const floor = 10 * time.Second
 
-// TestLeaderFailsUnderLoad_long kills the leader five times and then stops it gracefully, while 200 jobs are due every
+// TestLeaderFailsUnderLoad_alone kills the leader five times and then stops it gracefully, while 200 jobs are due every
 // second. Every due time is called, none by two executions, and no attempt twice.
-func TestLeaderFailsUnderLoad_long(t *testing.T) {
+func TestLeaderFailsUnderLoad_alone(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Agents: 2, Direct: true, Settings: map[string]any{"log-level": "info", "http-rate": 0, "slots": 1000}})
 	s := newSink(t)
@@ -110,6 +110,7 @@ func (c *cluster) eventuallyTrue(is func() bool) {
 // TestSimultaneousStartElectsLeader_long covers a case that Dkron fails four times out of six.
 func TestSimultaneousStartElectsLeader_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	var took []time.Duration
 	for range 10 {
 		c := newCluster(t, live.Options{Servers: 3, Direct: true})

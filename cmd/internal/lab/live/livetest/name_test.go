@@ -21,6 +21,7 @@ import (
 // The agent does no harm, its health check says why it does not serve, and it exits.
 func TestDuplicateMemberName_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newCluster(t, live.Options{Servers: 3, Direct: true, Settings: map[string]any{"log-level": "info"}})
 	s := newSink(t)
 	leader := c.up()
@@ -89,6 +90,7 @@ func setIncarnation(t *testing.T, m *live.Member, at time.Time) {
 // within one second.
 func TestAnotherMachineTakesTheName_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newWorkshop(t, 1, lostAfter)
 	ahead := time.Now().Add(time.Hour)
 	if err := c.Member("m4").Stop(t.Context()); err != nil {
@@ -105,13 +107,23 @@ func TestAnotherMachineTakesTheName_long(t *testing.T) {
 	})
 	id := c.run("waits")
 	c.began("waits", 1)
-	frozen, over := c.hit("leased")
-	frozen.Pause()
-	successor, err := c.Namesake(frozen)
+	successor, err := c.Namesake(c.Member("m4"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	setIncarnation(t, successor, ahead)
+	// The two are told apart only if they meet in gossip, which gives a frozen member up within seconds.
+	if err := successor.Start(); err != nil {
+		t.Fatal(err)
+	}
+	c.eventually("the successor is refused", func() error {
+		if successor.Up() {
+			return errors.New("it runs")
+		}
+		return nil
+	})
+	frozen, over := c.hit("leased")
+	frozen.Pause()
 	advice := fmt.Sprintf("make sure that machine is off, then run orrery execution cancel %d", id)
 	c.eventually("status asks for a decision", func() error {
 		if !successor.Up() { // it is refused until gossip has given the frozen one up

@@ -16,6 +16,7 @@ import (
 // A job whose executor is a plugin runs on the member that has it.
 func TestAMemberOffersItsPlugins_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	folder := t.TempDir()
 	program := filepath.Join(folder, "orrery-executor-greet")
 	if said, err := exec.Command("go", "build", "-o", program, "github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin/example").CombinedOutput(); err != nil {

@@ -24,6 +24,7 @@ import (
 // leader. Every life of every agent must replay without a difference.
 func TestRealRecordingsReplay_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newCluster(t, live.Options{Servers: 3, Agents: 1, Direct: true, Settings: map[string]any{"http-rate": 0, "recording": "2MB"}})
 	s := newSink(t)
 	leader := c.up()

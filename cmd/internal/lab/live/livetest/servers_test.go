@@ -21,6 +21,7 @@ import (
 // due every second throughout, and no due time is lost or duplicated.
 func TestServersFailAndReturn_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newCluster(t, live.Options{Servers: 3, Agents: 1, Tags: map[string]map[string]string{"m4": {"role": "work"}}})
 	s := newSink(t)
 	leader := c.up()
@@ -116,6 +117,7 @@ func (c *cluster) other(some ...*live.Member) *live.Member {
 // TestFullDiskOfAFollower_long checks that the cluster keeps working, and that the follower recovers once it has space again.
 func TestFullDiskOfAFollower_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	longtest.NeedRoot(t) // for separate disks
 	c := newCluster(t, live.Options{Servers: 3, Disk: 128 << 20})
 	leader := c.up()
@@ -163,6 +165,7 @@ func (c *cluster) callOn(m *live.Member, method, path string, body any) {
 // assigned to a member that is shutting down.
 func TestRollingRestartLosesNothing_long(t *testing.T) {
 	longtest.Only(t)
+	t.Parallel()
 	c := newCluster(t, live.Options{Servers: 3, Agents: 2, Direct: true})
 	s := newSink(t)
 	c.up()

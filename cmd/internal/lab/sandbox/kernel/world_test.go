@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 	"github.com/orrery-scheduler/orrery/sim/disk"

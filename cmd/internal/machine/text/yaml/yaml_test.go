@@ -9,8 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/orrery-scheduler/orrery"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
 // shown formats values on one line, with quotes around strings that were quoted.

@@ -1,0 +1,89 @@
+//go:build unix
+
+package hermetic
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// restarted is set in the environment of the restarted program, and so of its children.
+const restarted = "HERMETIC"
+
+// kept matches the variables of the caller that tests inherit.
+var kept = regexp.MustCompile(`^(` + strings.Join([]string{
+	`PATH|TMPDIR|DOCKER_HOST|XDG_RUNTIME_DIR|SUDO_UID|SSL_CERT_(FILE|DIR)`, // tools
+	`GO(ROOT|FLAGS|TOOLCHAIN|TMPDIR|WORK|CACHEPROG|COVERDIR)|CGO_\w+|CC`,   // builds
+	`GO(PROXY|NOPROXY|PRIVATE|SUMDB|NOSUMDB|INSECURE|AUTH)`,                // downloads
+	`GO(DEBUG|MAXPROCS|RACE|TRACEBACK)`,                                    // debugging
+	`LONG|LIVE_(FORMER|SIXTH|LOGS)|SKIP|SKIP_LOG|RAPID_\w+`,                // the choice of tests
+	`LD_PRELOAD|FAKETIME\w*`,                                               // the clock of .ci/at
+}, "|") + `)=`)
+
+func init() {
+	// go test always passes this flag. A test that starts its own program does not, and chooses the environment.
+	if slices.Contains(os.Args, "-test.paniconexit0") && os.Getenv(restarted) == "" {
+		panic("hermetic: " + restart().Error())
+	}
+	for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} { // the only ones that a Go program leaves ignored
+		if signal.Ignored(s) && os.Getenv(restarted) == fmt.Sprint(os.Getpid()) {
+			signal.Notify(make(chan os.Signal, 1), s) // a child inherits "ignored", but not "caught"
+		}
+	}
+}
+
+// restart replaces the process with the same program in the tests' surroundings. It returns only on failure.
+func restart() error {
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	env, err := environment()
+	if err != nil {
+		return err
+	}
+	syscall.Umask(0o022)
+	return syscall.Exec(program, os.Args, env)
+}
+
+func environment() ([]string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = os.TempDir()
+	}
+	home := filepath.Join(cache, "orrery-test-home")
+	if err := os.MkdirAll(home, 0o755); err != nil {
+		return nil, err
+	}
+	folders, err := goFolders()
+	if err != nil {
+		return nil, err
+	}
+	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool { return !kept.MatchString(variable) })
+	given := []string{fmt.Sprint(restarted, "=", os.Getpid()), "TZ=UTC", "LANG=C.UTF-8", "HOME=" + home, "XDG_CACHE_HOME=" + cache}
+	return slices.Concat(inherited, folders, given), nil
+}
+
+// goFolders returns the variables with which the go command still finds what it keeps in the caller's home.
+func goFolders() (env []string, err error) {
+	text, err := exec.Command("go", "env", "-json", "GOENV", "GOPATH", "GOCACHE", "GOMODCACHE").Output()
+	if err != nil {
+		return nil, fmt.Errorf("go env: %w", err)
+	}
+	var values map[string]string
+	if err := json.Unmarshal(text, &values); err != nil {
+		return nil, fmt.Errorf("go env: %w", err)
+	}
+	for name, value := range values {
+		env = append(env, name+"="+value)
+	}
+	return env, nil
+}
