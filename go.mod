@@ -2,6 +2,9 @@ module github.com/orrery-scheduler/orrery
 
 go 1.26.0
 
+// Builds write here, also while other builds search the module for packages.
+ignore ./out
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/asynkron/protoactor-go v0.0.0-20260118094027-288962e52f3f
