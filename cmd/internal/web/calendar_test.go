@@ -70,7 +70,7 @@ func editsACalendar(m *member, b *browsertest.Tab) {
 
 	goTo(b, "calendar?from=2100-05-05")
 	b.Says("Thu 6 May 2100 Ascension feasts")
-	b.Check("the day is marked", `[...document.querySelectorAll(".heat .holiday")].map((day) => day.firstChild.textContent).join() === "Thu 6"`)
+	b.Wait(`[...document.querySelectorAll(".heat .holiday")].map((day) => day.firstChild.textContent).join() === "Thu 6"`)
 	goTo(b, "jobs/invoices")
 	b.Says("instead of Thu (Ascension)")
 

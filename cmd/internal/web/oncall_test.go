@@ -156,6 +156,7 @@ func (n night) aRunAsksFirst(t *testing.T) {
 func (n night) theJobSaysWhy(t *testing.T) {
 	b := n.open(t, "jobs/sync-10")
 	b.Says("5 in a row")
+	b.Wait(`document.querySelector(".failure pre")?.textContent`) // the output is loaded separately
 	b.Check("the last lines are on the first screen", `((pre) => pre.textContent === "7\n8\n9\nretry retry retry\nretry retry: timed out" && pre.getBoundingClientRect().bottom < 500)(document.querySelector(".failure pre"))`)
 	b.Check("the runbook is a link", fmt.Sprintf(`((a) => a.textContent === "the runbook" && a.href === %q)(document.querySelector(".description a"))`, n.m.url+"runbook"))
 
