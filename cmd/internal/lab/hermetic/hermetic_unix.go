@@ -10,13 +10,18 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
 )
 
-// restarted is set in the environment of the restarted program, and so of its children.
+// restarted is the variable that holds the process ID of the restarted program. Its children inherit it.
 const restarted = "HERMETIC"
+
+// heapGrowth replaces the caller's GOGC, in percent. The heaps of tests are small and short-lived, so Go's default
+// would collect them all the time.
+const heapGrowth = 400
 
 // kept matches the variables of the caller that tests inherit.
 var kept = regexp.MustCompile(`^(` + strings.Join([]string{
@@ -33,8 +38,12 @@ func init() {
 	if slices.Contains(os.Args, "-test.paniconexit0") && os.Getenv(restarted) == "" {
 		panic("hermetic: " + restart().Error())
 	}
+	if os.Getenv(restarted) != fmt.Sprint(os.Getpid()) {
+		return // a child of a test
+	}
+	debug.SetGCPercent(heapGrowth)
 	for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} { // the only ones that a Go program leaves ignored
-		if signal.Ignored(s) && os.Getenv(restarted) == fmt.Sprint(os.Getpid()) {
+		if signal.Ignored(s) {
 			signal.Notify(make(chan os.Signal, 1), s) // a child inherits "ignored", but not "caught"
 		}
 	}
