@@ -6,7 +6,9 @@ VERSION ?= $(shell deploy/version)
 BUSYBOX ?= $(shell command -v busybox)
 
 # $(call packages_with,REGEXP) lists the packages that have a test file with a matching line.
-packages_with = $(sort $(dir $(addprefix ./,$(shell git grep --untracked -lE '$(1)' -- '*_test.go'))))
+packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' --exclude-dir=out --exclude-dir=testdata '$(1)' .)))
+# $(call named,SUFFIX,OTHER) selects the tests with a suffix, or those that match RUN unless they have the other suffix.
+named = -run '$(or $(value RUN),$(1)$$)' -skip '$(2)$$'
 
 .PHONY: help
 help: ## list the targets
@@ -25,20 +27,19 @@ sandbox_packages = $(filter ./cmd/internal/lab/sandbox/%,$(long_packages))
 
 .PHONY: test-long
 test-long: ## run the tests named *_long side by side: real clusters, browsers and brokers; RUN=regexp selects some
-	LONG=1 $(GOTEST) -count=1 -timeout 20m -run '$(or $(RUN),_long$$)' $(filter-out $(sandbox_packages),$(long_packages))
+	LONG=1 $(GOTEST) -count=1 -timeout 20m $(call named,_long,_alone) $(filter-out $(sandbox_packages),$(long_packages))
 
 .PHONY: test-alone
 test-alone: ## run the tests named *_alone, which measure time or need idle processors, one package at a time
-	LONG=1 $(GOTEST) -count=1 -p 1 -run '$(or $(RUN),_alone$$)' $(call packages_with,^func Test.*_alone\b)
+	LONG=1 $(GOTEST) -count=1 -p 1 $(call named,_alone,_long) $(call packages_with,^func Test.*_alone\b)
 
 .PHONY: test-sandbox
 test-sandbox: ## run the sandbox's tests named *_long, which only compute
-	LONG=1 $(GOTEST) -count=1 -timeout 1h -run '$(or $(RUN),_long$$)' $(sandbox_packages)
+	LONG=1 $(GOTEST) -count=1 -timeout 1h $(call named,_long,_alone) $(sandbox_packages)
 
 .PHONY: test-seeds
-SEED ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 test-seeds: ## run the random tests with a new seed, or with SEED=N
-	RAPID_SEED=$(SEED) go test -count=1 $(call packages_with,internal/fixedseed"$$)
+	RAPID_SEED=$(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom))) go test -count=1 $(call packages_with,internal/fixedseed"$$)
 
 .PHONY: sandbox
 sandbox: ## build the agent for the sandbox and print its path; otherwise the first run builds it

@@ -209,6 +209,9 @@ func (e *effects) firstEffect() string {
 }
 
 func TestMatrixOfEffects(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector, which sees every route in TestMatrixOfRights")
+	}
 	t.Parallel()
 	seeds := []uint64{fixedseed.Seed(), fixedseed.Seed() + 1}
 	for _, seed := range seeds {

@@ -17,7 +17,7 @@ import (
 )
 
 // restarted is the variable that holds the process ID of the restarted program. Its children inherit it.
-const restarted = "HERMETIC"
+const restarted = "HERMETIC_TEST_PID"
 
 // heapGrowth replaces the caller's GOGC, in percent. The heaps of tests are small and short-lived, so Go's default
 // would collect them all the time.
@@ -64,10 +64,7 @@ func restart() error {
 }
 
 func environment() ([]string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		cache = os.TempDir()
-	}
+	cache := cacheDir()
 	home := filepath.Join(cache, "orrery-test-home")
 	if err := os.MkdirAll(home, 0o755); err != nil {
 		return nil, err
@@ -79,6 +76,15 @@ func environment() ([]string, error) {
 	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool { return !kept.MatchString(variable) })
 	given := []string{fmt.Sprint(restarted, "=", os.Getpid()), "TZ=UTC", "LANG=C.UTF-8", "HOME=" + home, "XDG_CACHE_HOME=" + cache}
 	return slices.Concat(inherited, folders, given), nil
+}
+
+// cacheDir returns the user's folder for caches, or the temporary folder if there can be none.
+func cacheDir() string {
+	dir, err := os.UserCacheDir()
+	if err != nil || os.MkdirAll(dir, 0o700) != nil {
+		return os.TempDir()
+	}
+	return dir
 }
 
 // goFolders returns the variables with which the go command still finds what it keeps in the caller's home.

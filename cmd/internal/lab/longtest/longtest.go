@@ -54,8 +54,9 @@ func requireSuffix(t testing.TB, suffixes ...string) {
 func Missing(t testing.TB, tool string, why any) {
 	t.Helper()
 	if log := os.Getenv("SKIP_LOG"); log != "" {
-		if !slices.Contains(strings.Split(os.Getenv("SKIP"), ","), tool) {
-			t.Fatalf("needs %s: %v; SKIP=%s runs without it", tool, why, tool)
+		skipped := strings.FieldsFunc(os.Getenv("SKIP"), func(r rune) bool { return r == ',' })
+		if !slices.Contains(skipped, tool) {
+			t.Fatalf("needs %s: %v; SKIP=%s runs without it", tool, why, strings.Join(append(skipped, tool), ","))
 		}
 		if err := appendLine(log, tool); err != nil {
 			t.Fatal(err)
