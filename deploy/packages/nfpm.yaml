@@ -31,14 +31,14 @@ contents:
     file_info: {mode: 0750, group: orrery}
 
 scripts:
-  preinstall: deploy/packages/preinstall
-  postinstall: deploy/packages/postinstall
-  preremove: deploy/packages/preremove
-  postremove: deploy/packages/postremove
+  preinstall: out/packages.root/scripts/preinstall
+  postinstall: out/packages.root/scripts/postinstall
+  preremove: out/packages.root/scripts/preremove
+  postremove: out/packages.root/scripts/postremove
 
 apk:
   scripts:
-    postupgrade: deploy/packages/postinstall
+    postupgrade: out/packages.root/scripts/postinstall
 
 rpm:
   buildhost: localhost
