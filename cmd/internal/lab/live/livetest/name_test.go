@@ -112,7 +112,7 @@ func TestAnotherMachineTakesTheName_long(t *testing.T) {
 		t.Fatal(err)
 	}
 	setIncarnation(t, successor, ahead)
-	// The two are told apart only if they meet in gossip, which gives a frozen member up within seconds.
+	// The successor changes its incarnation only while gossip lists m4 as alive, so it joins before m4 is frozen.
 	if err := successor.Start(); err != nil {
 		t.Fatal(err)
 	}
