@@ -66,9 +66,9 @@ func editsACalendar(m *member, b *browsertest.Tab) {
 	b.Press("Save")
 	b.Says("Jubilee")
 	b.Press("Overwrite with mine")
+	b.Wait(`location.hash === "#/calendar"`) // the message of the first save may still be shown
 	b.Says("feasts saved.")
 
-	b.Wait(`document.querySelector(".heat") && ` + drawn) // saving opens this week; let it load first
 	goTo(b, "calendar?from=2100-05-05")
 	b.Says("Thu 6 May 2100 Ascension feasts")
 	b.Wait(`[...document.querySelectorAll(".heat .holiday")].map((day) => day.firstChild.textContent).join() === "Thu 6"`)

@@ -20,6 +20,17 @@ export function go(address) {
   location.hash = address;
 }
 
+/**
+ * stays returns a check that the user is still on this page. An action that opens another page when its request
+ * ends asks it first, so that it does not take the user away from where they went meanwhile.
+ * @returns {() => boolean}
+ */
+export function stays() {
+  const path = () => location.hash.split("?")[0];
+  const began = path();
+  return () => path() === began;
+}
+
 /** team returns the scope to which lists are limited; "": none. It is in front of the fragment, so every link keeps it. */
 export const team = () => new URLSearchParams(location.search).get("scope") ?? "";
 

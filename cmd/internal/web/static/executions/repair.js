@@ -4,23 +4,25 @@ import { request } from "../api.js";
 import { confirm, toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { ask, choice } from "../form.js";
-import { go } from "../navigation.js";
+import { go, stays } from "../navigation.js";
 import { valueLines } from "../params.js";
 import { plural } from "../time.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
 /**
- * repair sends the request, and opens the execution that it makes or, with stay, follows it in a message.
+ * repair sends the request, and opens the execution that it makes. With stay, or if the user has left the page,
+ * it follows the execution in a message.
  * @param {Execution} x
  * @param {"retry" | "done" | "done?force"} how
  * @param {Record<string, string>} [values]
  * @param {boolean} [stay]
  */
 async function repair(x, how, values, stay) {
+  const stayed = stays();
   const { headers } = await request("POST", `v1/executions/${x.group}/${how}`, { body: values });
   const id = headers.get("X-Orrery-Execution") ?? "";
-  if (stay) (await import("../run.js")).follow(x.job_name, id);
+  if (stay || !stayed()) (await import("../run.js")).follow(x.job_name, id);
   else go(`#/executions/${id}`);
 }
 

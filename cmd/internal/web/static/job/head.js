@@ -5,7 +5,7 @@ import { jobPath, post, request } from "../api.js";
 import { kinds } from "../attention.js";
 import { openDialog, toast } from "../dialog.js";
 import { h } from "../dom.js";
-import { go } from "../navigation.js";
+import { go, stays } from "../navigation.js";
 import { describeNotify } from "../notifications.js";
 import { plain } from "../output/ansi.js";
 import { action, dueIn, executionAddress, forWriters, isBad, isOpen, jobAddress, jobLink, lasting, linked, notStartable, reasonText, scopeOf, streak, time, undoable } from "../parts.js";
@@ -164,7 +164,8 @@ async function remove(job) {
     h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), does));
   });
   if (!sure) return;
+  const stayed = stays();
   await request("DELETE", jobPath(name));
   toast(`${name} deleted.`);
-  go("#/jobs");
+  if (stayed()) go("#/jobs");
 }

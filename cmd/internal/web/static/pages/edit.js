@@ -11,7 +11,7 @@ import { templates } from "../edit/templates.js";
 import { testRun } from "../edit/test.js";
 import { readOnly } from "../edit/view.js";
 import { subscribe } from "../live.js";
-import { go, team } from "../navigation.js";
+import { go, stays, team } from "../navigation.js";
 import { notifyBoxes } from "../notifications.js";
 import { action, empty, jobAddress, newAddress, sections, time } from "../parts.js";
 import { rehearse } from "../rehearse/form.js";
@@ -109,6 +109,7 @@ function form(page, subject, began) {
   const write = (change) => field.replace(change(field.text()));
   const news = notifyBoxes(write);
   news.read(field.text(), !isList(field.text()));
+  const stayed = stays();
   const result = preview({ signal: page.signal, subject, go: field.show, mark: field.mark, write });
   const test = testRun({ signal: page.signal, mistakes: result.refuse });
   const dirty = () => !saved && field.text() !== began.text;
@@ -161,7 +162,7 @@ function form(page, subject, began) {
     saved = true;
     sessionStorage.removeItem(drafts);
     toast(message);
-    go(home(changed));
+    if (stayed()) go(home(changed));
   }
 
   /** resolveConflict handles a change that was saved meanwhile. */
