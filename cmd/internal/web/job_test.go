@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -263,10 +264,17 @@ func TestNoWordIsBroken_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	m, browser := startCompany(t), browsertest.Start(t)
-	for name, path := range pages {
+	// The widest due times have a year, seconds, and another day in the job's zone.
+	m.ask("POST", "v1/jobs", `{"name":"audit","schedule":"48 28 8 * 3 * 2100","timezone":"Australia/Lord_Howe","command":"true"}`)
+	all := map[string]string{"job in another year": "jobs/audit", "edit in another year": "jobs/audit/edit"}
+	maps.Copy(all, pages)
+	for name, path := range all {
 		t.Run(name, func(t *testing.T) {
 			b := browsertest.Open(t, browser, m.page(path), m.url)
 			b.Wait(drawn)
+			if strings.HasPrefix(path, "jobs/audit") {
+				shows(b, ".dues", "2100")
+			}
 			for _, width := range []int64{390, 730, 900, 970, 1110, 1300} {
 				wantWholeWords(b, width)
 			}
