@@ -110,33 +110,39 @@ func namelessControls(b *browsertest.Tab) (found []string) {
 	return found
 }
 
+// judgeEachTab notes in window.walk what is wrong with each control that Tab reaches. It looks at the moment of the
+// focus, because a job that runs meanwhile may move or replace the control.
+const judgeEachTab = `(() => {
+	window.walk = { reached: [], wrong: [], over: false };
+	let tabbing = false;
+	addEventListener("keydown", () => { tabbing = walk.over = true; });
+	addEventListener("focusin", ({ target: at, relatedTarget: from }) => {
+		if (!tabbing || walk.reached.includes(at)) return;
+		tabbing = walk.over = false;
+		const says = at.tagName + " " + (at.getAttribute("aria-label") || at.textContent).trim().slice(0, 40);
+		const box = at.getBoundingClientRect();
+		if (from && !(from.compareDocumentPosition(at) & Node.DOCUMENT_POSITION_FOLLOWING)) walk.wrong.push(says + " comes too late");
+		if (box.width < 1 || box.height < 1) walk.wrong.push(says + " has the focus and is not seen");
+		walk.reached.push(at);
+	});
+	document.activeElement.blur();
+	return true;
+})()`
+
 // walksByKeyboard goes through the page by Tab.
 func walksByKeyboard(b *browsertest.Tab) {
 	b.T.Helper()
-	browsertest.JS[bool](b, `(() => { window.walked = []; document.activeElement.blur(); return true; })()`)
+	browsertest.JS[bool](b, judgeEachTab)
 	for range 40 {
 		b.Do(chromedp.KeyEvent(kb.Tab))
-		more := browsertest.JS[bool](b, `(() => {
-			const at = document.activeElement;
-			if (at === document.body || walked.includes(at)) return false;
-			walked.push(at);
-			return true;
-		})()`)
-		if !more {
+		if browsertest.JS[bool](b, `walk.over`) {
 			break
 		}
 	}
-	for _, wrong := range browsertest.JS[[]string](b, `walked.flatMap((at, i) => {
-		const says = at.tagName + " " + (at.getAttribute("aria-label") || at.textContent).trim().slice(0, 40);
-		const box = at.getBoundingClientRect();
-		return [
-			i > 0 && !(walked[i - 1].compareDocumentPosition(at) & Node.DOCUMENT_POSITION_FOLLOWING) && says + " comes too late",
-			(box.width < 1 || box.height < 1) && says + " has the focus and is not seen",
-		].filter(Boolean);
-	})`) {
+	for _, wrong := range browsertest.JS[[]string](b, `walk.wrong`) {
 		b.T.Error(wrong)
 	}
-	if n := browsertest.JS[int](b, `walked.length`); n < 8 {
+	if n := browsertest.JS[int](b, `walk.reached.length`); n < 8 {
 		b.T.Errorf("the keyboard reaches %d controls", n)
 	}
 }
