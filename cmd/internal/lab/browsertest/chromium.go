@@ -68,7 +68,7 @@ func (c *chromium) acquire(program string) (context.Context, error) {
 func (c *chromium) start(program string) error {
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(program), chromedp.NoSandbox, chromedp.WindowSize(1340, 900),
-		chromedp.DisableGPU, chromedp.WSURLReadTimeout(2*time.Minute))
+		chromedp.DisableGPU, chromedp.WSURLReadTimeout(2*time.Minute), chromedp.ModifyCmdFunc(hideNetworkChanges))
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	c.ctx, _ = chromedp.NewContext(allocator) // stop ends it too
 	c.stop = stop
