@@ -155,7 +155,7 @@ func (l *Log) recordAnswer(id raft.ServerID, a answer) {
 // network that drops large packets. Raft alone would keep such a leader, which commits nothing.
 const stuckAfter = 10 * time.Second
 
-// entriesSent records an RPC with entries.
+// entriesSent records that entries are on their way to a server, or wait for it.
 func (l *Log) entriesSent(id raft.ServerID, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

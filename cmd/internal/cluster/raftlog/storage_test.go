@@ -233,11 +233,21 @@ func TestAnUnwritableServerAbstains(t *testing.T) {
 // A server that cannot write for long is demoted, and promoted again when it recovers.
 func TestAServerThatCannotWriteForLongLosesItsVote(t *testing.T) {
 	t.Parallel()
+	t.Run("it first refuses an entry", func(t *testing.T) { losesItsVote(t, false) })
+	t.Run("it first refuses a call without entries", func(t *testing.T) { losesItsVote(t, true) })
+}
+
+func losesItsVote(t *testing.T, idle bool) {
+	t.Parallel()
 	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.DeadAfter, cfg.tune = time.Hour, steady })
 	c.servers[0].elect()
 	b.write("before")
 	l, full := c.servers[b.leader()].log, c.servers[(b.leader()+1)%3]
 	full.log.deleted.Store(true)
+	if idle {
+		broke := time.Now()
+		c.reaches("that the leader calls it", func() bool { return full.log.raft.LastContact().After(broke) })
+	}
 	b.commits("without it", b.leader())
 	id, longAgo := raft.ServerID(full.name), time.Now().Add(-time.Hour)
 	c.reaches("that the leader reports it", func() bool {

@@ -124,7 +124,7 @@ func (w *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	}
 	err := w.NetworkTransport.AppendEntries(id, target, args, resp)
 	if err != nil && !isHeartbeat(args) {
-		w.awaitReturn(id, args.Term)
+		w.awaitReturn(id, args)
 	}
 	if err == nil && len(args.Entries) > 0 && (resp.Success || resp.NoRetryBackoff) { // the follower accepted them, or lacks earlier entries
 		w.l.entriesAcked(id)
@@ -265,10 +265,15 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 // removed, or the term's leadership ends. Raft doubles its pause after each such failure, up to 10
 // s, and heartbeats do not shorten it. A server that returned would get no entries for that long,
 // and nothing would be committed if the majority needed it.
-func (w *transport) awaitReturn(id raft.ServerID, term uint64) {
+//
+// Raft sends the server no entries meanwhile. Those that wait behind the call count as unanswered.
+func (w *transport) awaitReturn(id raft.ServerID, call *raft.AppendEntriesRequest) {
 	failed, r := time.Now(), w.raft.Load()
-	for r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && !w.l.answeredSince(id, failed) &&
+	for r != nil && r.State() == raft.Leader && r.CurrentTerm() == call.Term && !w.l.answeredSince(id, failed) &&
 		slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id }) {
+		if r.LastIndex() > call.PrevLogEntry {
+			w.l.entriesSent(id, time.Now())
+		}
 		if !w.l.sleep(returnPoll) {
 			return
 		}
