@@ -229,6 +229,8 @@ func takeShare() bool {
 
 // free reports whether the address is available for both TCP and UDP.
 func free(address string) bool {
+	release := holdForks()
+	defer release()
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return false
