@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
+
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
@@ -33,6 +35,7 @@ func TestPagesContinueInTheArchive_long(t *testing.T) {
 	b = open(t, m, "jobs/report/executions/1")
 	b.Says("all is well")
 	b.Picture(*pictures, "archived-execution")
+	b.Do(chromedp.Navigate("about:blank")) // or the page could reload the execution after its file is damaged
 
 	files, _ := filepath.Glob(dir + "/runs/*/*/*/*.jsonl.gz")
 	for _, file := range files {
