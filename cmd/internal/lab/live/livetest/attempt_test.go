@@ -26,13 +26,13 @@ const (
 
 // newWorkshop returns a cluster for faults during attempts. Each member has a unique tag, so that a job can be pinned
 // to it. The agents also share a tag in pairs, so that one can take over from the other.
-func newWorkshop(t *testing.T, agents int, lostAfter time.Duration) *cluster {
-	o := live.Options{Servers: 3, Agents: agents, Tags: map[string]map[string]string{}}
-	for i := range 3 + agents {
+func newWorkshop(t *testing.T, servers, agents int, lostAfter time.Duration) *cluster {
+	o := live.Options{Servers: servers, Agents: agents, Tags: map[string]map[string]string{}}
+	for i := range servers + agents {
 		name := fmt.Sprintf("m%d", i+1)
 		o.Tags[name] = map[string]string{"who": name}
-		if i >= 3 {
-			o.Tags[name]["pair"] = string(rune('a' + (i-3)/2))
+		if i >= servers {
+			o.Tags[name]["pair"] = string(rune('a' + (i-servers)/2))
 		}
 	}
 	c := newCluster(t, o)
@@ -64,7 +64,7 @@ func (c *cluster) once(job string, x api.Execution) {
 func TestAttemptOutlivesTheLeaderItRunsOn_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	c := newWorkshop(t, 0, longAfter)
+	c := newWorkshop(t, 3, 0, longAfter)
 	leader := c.ready()
 	c.long("survivor", "who", leader.Name, 2, "6s")
 	c.run("survivor")
@@ -88,7 +88,7 @@ func TestAttemptOutlivesAnUpgrade_long(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := newWorkshop(t, 1, longAfter)
+	c := newWorkshop(t, 3, 1, longAfter)
 	c.long("upgraded", "who", "m4", 2, "8s")
 	m, _ := c.hit("upgraded")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -115,7 +115,7 @@ func TestAttemptOutlivesAnUpgrade_long(t *testing.T) {
 func TestAttempts_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	c := newWorkshop(t, 7, lostAfter)
+	c := newWorkshop(t, 3, 7, lostAfter)
 	on := func(t *testing.T) *cluster { return &cluster{c.Cluster, t, c.job} }
 
 	t.Run("stopped agent", func(t *testing.T) {
@@ -171,20 +171,22 @@ func TestAttempts_long(t *testing.T) {
 }
 
 // A worker loses power just before a job without retries is started. The other worker runs it, as the first attempt.
+// TestNoAttemptGoesToADeadMember_long has one server, so that a busy machine causes no election. A new leader would
+// have to count an offered attempt as lost: see scenarios/bugs/545-a-new-leader-inherits-an-offer.
 func TestNoAttemptGoesToADeadMember_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	c := newWorkshop(t, 2, longAfter)
+	c := newWorkshop(t, 1, 2, longAfter)
 	jobs := []string{"one", "two", "three", "four"} // so that the dead worker is the first choice for some
 	for _, job := range jobs {
 		c.long(job, "pair", "a:1", 0, "1s")
 	}
-	for _, worker := range []string{"m4", "m5"} { // both take work
+	for _, worker := range []string{"m2", "m3"} { // both take work
 		c.long("on-"+worker, "who", worker, 0, "0s")
 		c.run("on-" + worker)
 		c.once("on-"+worker, c.ended("on-"+worker))
 	}
-	if err := c.Member("m4").PowerLoss(); err != nil {
+	if err := c.Member("m2").PowerLoss(); err != nil {
 		t.Fatal(err)
 	}
 	for _, job := range jobs {

@@ -91,7 +91,7 @@ func setIncarnation(t *testing.T, m *live.Member, at time.Time) {
 func TestAnotherMachineTakesTheName_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	c := newWorkshop(t, 1, lostAfter)
+	c := newWorkshop(t, 3, 1, lostAfter)
 	ahead := time.Now().Add(time.Hour)
 	if err := c.Member("m4").Stop(t.Context()); err != nil {
 		t.Fatal(err)
