@@ -171,8 +171,8 @@ func TestAttempts_long(t *testing.T) {
 }
 
 // A worker loses power just before a job without retries is started. The other worker runs it, as the first attempt.
-// TestNoAttemptGoesToADeadMember_long has one server, so that a busy machine causes no election. A new leader would
-// have to count an offered attempt as lost: see scenarios/bugs/545-a-new-leader-inherits-an-offer.
+// There is one server, so that a busy machine causes no election. A new leader would have to count an offered attempt
+// as lost: see scenarios/bugs/545-a-new-leader-inherits-an-offer.
 func TestNoAttemptGoesToADeadMember_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
