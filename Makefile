@@ -172,7 +172,7 @@ unit-test: ## test orrery.service with typical jobs, under systemd in a containe
 compose-test: image ## test the cluster of docker-compose.yml: replication, placement and leader failover
 	.ci/compose-test
 
-FORMER ?= 1879a41 48d6b2b f67f7f8
+FORMER ?= 1879a41 48d6b2b f67f7f8 d8f73a82
 # The release with version 6 of the log. Some tests upgrade through it, so they cannot start from it.
 SIXTH = f67f7f8
 .PHONY: former-releases

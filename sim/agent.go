@@ -57,12 +57,12 @@ func (l *modelAgent) start(model model) {
 		Supervisor: m.supervisor, Membership: nil, Notify: notifyPort{l},
 		Executor: actors.ExecutorBoot{
 			Processes: m.supervisor.Found(), Former: m.supervisor.Former(l.incarnation), Slots: m.slots, Executors: []string{"shell", "http"}, Server: m.server,
-			Resources: m.resources, RunAs: m.runAs, NoParams: !store.KnowsScopes(l.release), NoOffers: l.release < store.Version,
+			Resources: m.resources, RunAs: m.runAs, NoParams: !store.KnowsScopes(l.release), NoOffers: l.release < releaseOffers,
 			ApplyVersion: l.release, Start: fmt.Sprintf("%s/%d", m.name, m.powerOns),
 		},
 		Roster: actors.RosterBoot{Member: l.gossipMember()},
 	}
-	if l.release == store.Version {
+	if l.release >= releaseLineage {
 		ports.Executor.Lineage = l.lineage
 	}
 	join := l.openMembership(&ports)
@@ -72,7 +72,7 @@ func (l *modelAgent) start(model model) {
 	if m.server {
 		l.openServer(&ports)
 	}
-	if m.server && l.release == store.Version && w.scenario.UsesArchive() {
+	if m.server && l.release >= releaseArchive && w.scenario.UsesArchive() {
 		ports.Archive = archivePort{l}
 	}
 	all := ports.Actors

@@ -105,7 +105,7 @@ func (l *modelAgent) accepts(endpoint string, e *orrerypb.Envelope) bool {
 // cluster with an older release, which would run jobs twice.
 func (w *World) claimName(namesake *member) {
 	owner, free := w.named[namesake.namesakeOf], 0
-	if owner.server || owner.release != store.Version || !store.KnowsOrphans(w.replica.Meta().GetVersion()) {
+	if owner.server || owner.release < releaseLineage || !store.KnowsOrphans(w.replica.Meta().GetVersion()) {
 		return
 	}
 	for _, m := range w.members {

@@ -34,7 +34,7 @@ func newNemesis(w *World) *nemesis {
 		n.AddFault(f, stream("nemesis/"+f.String()))
 	}
 	for _, m := range w.members {
-		if m.release = n.firstRelease(); m.remote != nil {
+		if m.release = n.firstRelease(); m.remote != nil && m.release < releaseLinks {
 			m.release = store.Version // no earlier one can dial
 		}
 	}
@@ -46,15 +46,6 @@ func newNemesis(w *World) *nemesis {
 }
 
 func (n *nemesis) take(s scenario.Step) { n.world.takeStep(n.user, s, nil) }
-
-// firstRelease returns the release that members start with. If the scenario has an upgrade, the seed
-// picks a previous one.
-func (n *nemesis) firstRelease() uint32 {
-	if slices.ContainsFunc(n.Lines, func(l *script.Line) bool { return l.Does(scenario.Upgrade) }) {
-		return store.FormerVersions[(n.world.seed-1)%uint64(len(store.FormerVersions))] // seed 1: the oldest
-	}
-	return store.Version
-}
 
 // trigger runs the faults and steps that wait for an event, before the next step of the world. job is ""
 // for events of a server.

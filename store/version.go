@@ -32,12 +32,13 @@ import (
 //	3  never released; part of 5
 //	4  never released; part of 5
 //	5  released
-//	6  released
-//	7  this build; new rules can join it until it is released
-const Version = 7
+//	6  released as 1.0.0
+//	7  released as 1.1.0
+//	8  this build; new rules can join it until it is released
+const Version = 8
 
 // FormerVersions are the released versions, from which clusters are upgraded.
-var FormerVersions = []uint32{2, 5, 6}
+var FormerVersions = []uint32{2, 5, 6, 7}
 
 // FormerVersion is the oldest released version.
 //

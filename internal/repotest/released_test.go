@@ -25,7 +25,7 @@ const (
 
 // notKept lists the released facts that no longer hold, each for its reason.
 var notKept = []string{
-	"store const Version untyped int = 6", // it counts the versions of Apply
+	"store const Version untyped int = 7", // it counts the versions of Apply
 }
 
 var release = flag.String("release", "", "add the exported names of the release in this `folder` to the released ones")

@@ -84,7 +84,7 @@ func TestALogoutIsAPage(t *testing.T) {
 }
 
 func TestStatusNamesWhatGivesStrangersARole(t *testing.T) {
-	w := newWorldOf(t, store.Version-1, func(o *httpapi.Options) { o.Tokens = tokens(t, auth.TokenLine("admin", "admin", "of the admin")) })
+	w := newWorldOf(t, 6, func(o *httpapi.Options) { o.Tokens = tokens(t, auth.TokenLine("admin", "admin", "of the admin")) })
 	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["shop"], "admin": ["boss@example.com"]}`, byAdmin).want(200, "")
 	w.raise(store.Version)
 	w.b.api.Gate.SetProvider(sso.New(sso.Config{Issuer: "https://gitlab.com"}, networktest.NewMemory()), external, 0)

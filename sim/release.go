@@ -1,0 +1,30 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+	"github.com/orrery-scheduler/orrery/sim/script"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// The model knows a release by the version of Apply that it offers. These are the first releases whose agents have a
+// feature outside the state.
+const (
+	releaseOffers  = 7 // the Executor answers offers
+	releaseLineage = 7 // an agent knows the incarnations of its data directory
+	releaseArchive = 7 // servers write the archive
+	releaseLinks   = 7 // remote workers dial the servers
+)
+
+// releasesBySeed are those among which the seed picks, from seed 1. The list never grows: a scenario that was kept with
+// its seed would then start from another release, and no longer show what it was kept for.
+var releasesBySeed = []uint32{2, 5, 6}
+
+// firstRelease returns the release that members start with: a former one if the scenario has an upgrade.
+func (n *nemesis) firstRelease() uint32 {
+	if !slices.ContainsFunc(n.Lines, func(l *script.Line) bool { return l.Does(scenario.Upgrade) }) {
+		return store.Version
+	}
+	return releasesBySeed[(n.world.seed-1)%uint64(len(releasesBySeed))]
+}
