@@ -9,14 +9,14 @@ import (
 
 // Version is the product's version number. deploy/version reads it from this line for the packages and the
 // image, and a test checks it against CHANGELOG.md. To release, change both and tag that commit vVERSION.
-const Version = "1.0.0"
+const Version = "1.1.0"
 
 // Release identifies this build: linked if the linker set it, else what deploy/version prints for the same commit.
 //
-//	1.0.0                                    the commit tagged v1.0.0
-//	1.0.0+20270131120000.0123456789ab        any other commit, by time and hash
-//	1.0.0+20270131120000.0123456789ab.dirty  with uncommitted changes
-//	1.0.0+devel                              no commit is known, as with go run
+//	1.1.0                                    the commit tagged v1.1.0
+//	1.1.0+20270131120000.0123456789ab        any other commit, by time and hash
+//	1.1.0+20270131120000.0123456789ab.dirty  with uncommitted changes
+//	1.1.0+devel                              no commit is known, as with go run
 func Release(linked string) string {
 	info, _ := debug.ReadBuildInfo()
 	return cmp.Or(linked, releaseOf(info))
