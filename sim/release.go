@@ -1,7 +1,10 @@
 package sim
 
 import (
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
@@ -17,6 +20,17 @@ const (
 	releaseLinks   = 7 // remote workers dial the servers
 )
 
+// formerReleases has the version of Apply of each release, by its name in upgrade-from.
+var formerReleases = map[string]uint32{"1879a41": 2, "48d6b2b": 5, "1.0.0": 6, "1.1.0": 7}
+
+// checkUpgradeFrom rejects a release that is not known.
+func checkUpgradeFrom(s *scenario.Scenario) error {
+	if _, known := formerReleases[s.UpgradeFrom]; known || s.UpgradeFrom == "" {
+		return nil
+	}
+	return fmt.Errorf("%s: upgrade-from: unknown release %q; want one of %s", s.Name, s.UpgradeFrom, strings.Join(slices.Sorted(maps.Keys(formerReleases)), ", "))
+}
+
 // releasesBySeed are those among which the seed picks, from seed 1. The list never grows: a scenario that was kept with
 // its seed would then start from another release, and no longer show what it was kept for.
 var releasesBySeed = []uint32{2, 5, 6}
@@ -25,6 +39,9 @@ var releasesBySeed = []uint32{2, 5, 6}
 func (n *nemesis) firstRelease() uint32 {
 	if !slices.ContainsFunc(n.Lines, func(l *script.Line) bool { return l.Does(scenario.Upgrade) }) {
 		return store.Version
+	}
+	if named, ok := formerReleases[n.world.scenario.UpgradeFrom]; ok {
+		return named
 	}
 	return releasesBySeed[(n.world.seed-1)%uint64(len(releasesBySeed))]
 }

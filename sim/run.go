@@ -45,10 +45,13 @@ type Result struct {
 // calmMargin is how long a run continues beyond the limit of the promise calm, so that there is a calm period to check.
 const calmMargin = 30 * time.Second
 
-// Check returns an error, with file and line, for jobs, zones, knobs and probes that are valid in the language
+// Check returns an error, with file and line, for jobs, zones, releases, knobs and probes that are valid in the language
 // but not in the product.
 func Check(s *scenario.Scenario) error {
 	if err := script.CheckJobs(s); err != nil {
+		return err
+	}
+	if err := checkUpgradeFrom(s); err != nil {
 		return err
 	}
 	known, probes := KnobNames(), Probes()

@@ -24,6 +24,7 @@ func drawScenario(t *rapid.T) *Scenario {
 	s.Lasts = drawnLasts
 	s.Starts = time.Unix(0, rapid.Int64Range(0, 5_000_000_000_000_000_000).Draw(t, "starts")).UTC()
 	s.Zone = drawZone(t)
+	s.UpgradeFrom = rapid.SampledFrom([]string{"", "1.1.0"}).Draw(t, "release")
 	if only := rapid.SliceOfNDistinct(rapid.SampledFrom(engines.words), 0, 2, rapid.ID).Draw(t, "engines"); len(only) > 0 {
 		s.Engines = Engines{Only: only, Why: rapid.StringMatching(`([!-~][ -~]{0,50}[!-~])?`).Draw(t, "why")}
 	}

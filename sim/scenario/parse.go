@@ -63,6 +63,7 @@ var statements = []statement{
 	{"lasts", true, (*parser).lasts},
 	{"starts", true, (*parser).starts},
 	{"zone", true, (*parser).zone},
+	{"upgrade-from", true, (*parser).upgradeFrom},
 	{"engines", true, (*parser).engines},
 	{"set", true, (*parser).sets},
 	{"remote", false, (*parser).remote},
@@ -194,6 +195,8 @@ func parseStart(text string) (time.Time, error) {
 }
 
 func (p *parser) zone(l *line) { p.s.Zone = l.word("a time zone (such as Europe/Berlin)") }
+
+func (p *parser) upgradeFrom(l *line) { p.s.UpgradeFrom = l.word("a release (such as 1.1.0)") }
 
 func (p *parser) engines(l *line) {
 	p.s.Engines = Engines{Only: unique(l, list(l, func() Engine { return engines.read(l) })), Why: l.comment, Line: l.no}

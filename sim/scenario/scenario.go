@@ -27,6 +27,8 @@ type Scenario struct {
 	Engines Engines
 	Sets    []string // the sets it belongs to, such as smoke
 
+	UpgradeFrom string // the release that members start as if there is an upgrade, not validated here; "": the seed picks one
+
 	Remotes []Remote
 	Tags    []Tag
 	Slots   []Slots

@@ -370,7 +370,7 @@ type Parts struct {
 }
 
 // requiredLines lists the first words of lines that cannot be removed: they define the run or what is checked.
-var requiredLines = []string{"members", "lasts", "seeds", "starts", "zone", "set", "engines", "promise", "waive", "expect", "must-break"}
+var requiredLines = []string{"members", "lasts", "seeds", "starts", "zone", "upgrade-from", "set", "engines", "promise", "waive", "expect", "must-break"}
 
 // PartsOf splits a scenario into its lines.
 func PartsOf(s *scenario.Scenario) Parts {
