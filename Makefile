@@ -173,15 +173,17 @@ compose-test: image ## test the cluster of docker-compose.yml: replication, plac
 	.ci/compose-test
 
 FORMER ?= 1879a41 48d6b2b f67f7f8 d8f73a82
-# The release with version 6 of the log. Some tests upgrade through it, so they cannot start from it.
+# The release with version 6 of the log. Tests named *OfVersion6* start from it, and *ThatVersion6* upgrade through it.
 SIXTH = f67f7f8
+BEFORE_SIXTH = 1879a41 48d6b2b
+skipped_from = $(if $(filter $(SIXTH),$1),ThatVersion6,$(if $(filter $(BEFORE_SIXTH),$1),OfVersion6,OfVersion6|ThatVersion6))
 .PHONY: former-releases
 former-releases: $(FORMER:%=out/orrery-%) out/orrery-$(SIXTH)
 
 .PHONY: upgrade-test
 upgrade-test: former-releases ## run the tests named *_upgrade from each release, or from FORMER=COMMIT: a rolling upgrade, and the replay of its logs
 	$(foreach former,$(FORMER),LIVE_FORMER=$(CURDIR)/out/orrery-$(former) LIVE_SIXTH=$(CURDIR)/out/orrery-$(SIXTH) \
-		$(GOTEST) -count=1 -p 3 -run '_upgrade$$' $(if $(filter $(SIXTH),$(former)),-skip ThatVersion6,-skip OfVersion6) $(call packages_with,^func Test.*_upgrade\b) &&) true
+		$(GOTEST) -count=1 -p 3 -run '_upgrade$$' -skip '$(call skipped_from,$(former))' $(call packages_with,^func Test.*_upgrade\b) &&) true
 
 # Both lanes of .ci/run may build one at the same time, so it appears whole or not at all.
 out/orrery-%:

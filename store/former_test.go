@@ -28,6 +28,7 @@ var formers = map[string]formerRelease{
 	"version 2": {"former", 0x12ae4a98907accbb, 0xe5b9de2587627880, raiseVersion2},
 	"version 5": {"former5", 0xc67e851b8e6a1add, 0x3774c29b9bd207dc, raiseVersion5},
 	"version 6": {"former6", 0x4b687e918d0fedda, 0x6ca8f20c19204cf5, raiseVersion6},
+	"version 7": {"former7", 0xf2f97a5d7e3f6697, 0xaaddc1b808ec6d3f, raiseVersion7},
 }
 
 func (f formerRelease) file(t *testing.T, name string) []byte {
@@ -102,6 +103,12 @@ func runSteps(t *testing.T, s *script, steps [][2]string) {
 			t.Errorf("after %s: %v", step[0], err)
 		}
 	}
+}
+
+// raiseVersion7 raises the state of version 7, whose open work then continues.
+func raiseVersion7(t *testing.T, s *script) {
+	s.do(t, "at 60s", "raise-version 8", "done 2 ok", "assign 4 on=m1", "done 4 ok", "assign 6 on=m1", "done 6 ok")
+	runSteps(t, s, [][2]string{{"run root request=r1", "done uid 1 v1 execution 1\n"}})
 }
 
 // raiseVersion6 raises the state of version 6, whose open work then continues.

@@ -40,7 +40,7 @@ func TestAnySequenceOfEntriesKeepsTheInvariants(t *testing.T) {
 }
 
 // machine is two servers that apply the same log, and a leader whose proposals may
-// come late or twice. The second begins as the former release.
+// come late or twice. The second begins as a former release.
 type machine struct {
 	servers  [2]*State
 	log      []*orrerypb.Entry
@@ -54,7 +54,7 @@ type machine struct {
 
 func newMachine(t *rapid.T) *machine {
 	m := &machine{term: 1, now: 1, ends: map[int64]*orrerypb.DayCount{}}
-	m.servers[0], m.servers[1] = openState(t), openAs(t, Version-1)
+	m.servers[0], m.servers[1] = openState(t), openAs(t, rapid.SampledFrom([]uint32{6, 7}).Draw(t, "former release"))
 	return m
 }
 

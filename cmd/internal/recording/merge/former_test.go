@@ -66,19 +66,23 @@ func TestRecordingsOfFormerReleasesAreRead(t *testing.T) {
 	}
 }
 
-// A recording that includes its layout is read by it. In this one, a single server runs a chain four times.
+// A recording that includes its layout is read by it. In these, a single server runs a chain four times.
 func TestRecordingsWithALayoutAreRead(t *testing.T) {
-	parts, err := recording.Load([]string{"../testdata/f67f7f8.recording"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, _ := playBack(t, parts)
-	judged, ran := r.Judge(), map[string]int{}
-	for _, p := range judged.History.Processes {
-		ran[fmt.Sprintf("%s: exit %d", p.Job, p.Result.ExitCode)]++
-	}
-	if want := map[string]int{"backup: exit 0": 4, "report: exit 3": 4}; !judged.Kept || !maps.Equal(ran, want) {
-		t.Errorf("it ran %v, want %v; verdicts: %+v", ran, want, judged.Verdicts)
+	for _, release := range []string{"f67f7f8", "d8f73a82"} {
+		t.Run(release, func(t *testing.T) {
+			parts, err := recording.Load([]string{"../testdata/" + release + ".recording"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			r, _ := playBack(t, parts)
+			judged, ran := r.Judge(), map[string]int{}
+			for _, p := range judged.History.Processes {
+				ran[fmt.Sprintf("%s: exit %d", p.Job, p.Result.ExitCode)]++
+			}
+			if want := map[string]int{"backup: exit 0": 4, "report: exit 3": 4}; !judged.Kept || !maps.Equal(ran, want) {
+				t.Errorf("it ran %v, want %v; verdicts: %+v", ran, want, judged.Verdicts)
+			}
+		})
 	}
 }
 

@@ -68,7 +68,7 @@ func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
 		c.exchange(m, present)
 		if m.Name == "m1" { // it has handed over the leadership, if it had it
 			c.servesPages(m)
-			if former != os.Getenv("LIVE_SIXTH") {
+			if exec.Command(former, "calendar", "list", "--help").Run() != nil { // calendars came with wait_for
 				c.refusesNewKeys(m)
 			}
 		}
