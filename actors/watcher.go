@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -93,7 +94,7 @@ var watcherKnobs = orrery.Knobs{
 }
 
 func watcherKinds() []any {
-	return []any{watcherWake{}, Scanned{}, Listening{}, MessageArrived{}, ListenEnded{}, ListenStalled{}}
+	return []any{watcherWake{}, Scanned{}, Listening{}, MessageArrived{}, ListenEnded{}, ListenStalled{}, message.WatchesChanged{}}
 }
 
 // listenOverdue is when a subscription that has neither begun nor failed is reported.
@@ -199,6 +200,7 @@ func (a *Watcher) with(ref uint64, step func(*watch)) {
 
 // follow starts and ends watches. One that has changed starts over.
 func (a *Watcher) follow(triggers []*orrerypb.WatchedTrigger) {
+	a.env.Emit(message.WatchesChanged{Triggers: triggers})
 	former := a.watches
 	a.watches = nil
 	var added []*watch

@@ -17,6 +17,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/rabbitmqtest"
 )
 
@@ -85,14 +87,13 @@ func TestANotificationNamesItsFile_long(t *testing.T) {
 	expect("its repair")
 }
 
-func TestMessagesStartAJobInOrder_long(t *testing.T) {
-	s := newSession(t)
+func startNATS(t *testing.T) (*natsserver.Server, jetstream.JetStream) {
 	broker, err := natsserver.NewServer(&natsserver.Options{Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoSigs: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	broker.Start()
-	defer broker.Shutdown()
+	t.Cleanup(broker.Shutdown)
 	if !broker.ReadyForConnections(time.Minute) {
 		t.Fatal("NATS did not start")
 	}
@@ -100,11 +101,17 @@ func TestMessagesStartAJobInOrder_long(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
+	t.Cleanup(conn.Close)
+	streams, _ := jetstream.New(conn)
+	return broker, streams
+}
+
+func TestMessagesStartAJobInOrder_long(t *testing.T) {
+	s := newSession(t)
+	broker, streams := startNATS(t)
 	s.apply(`{name: order, triggers: [{nats: {url: "` + broker.ClientURL() + `", subject: orders.new}}], overlap: skip, params: {id: {type: number}}, command: "echo $id >> DIR/orders"}`)
 	s.poll(func() error { _, err := s.try("", "status", exitFailed, "order.*stream"); return err })
 
-	streams, _ := jetstream.New(conn)
 	if _, err := streams.CreateStream(t.Context(), jetstream.StreamConfig{Name: "shop", Subjects: []string{"orders.>"}}); err != nil {
 		t.Fatal(err)
 	}
@@ -119,6 +126,55 @@ func TestMessagesStartAJobInOrder_long(t *testing.T) {
 	s.apply(`{name: order, triggers: [{nats: {url: "` + broker.ClientURL() + `", subject: orders.new}}], params: {text: {from: .}}, command: "echo $text >> DIR/orders"}`)
 	s.do("booking retry order --failed")
 	s.untilFile("orders", "1", "2", "not", "JSON")
+}
+
+// Release 1.0.0 reads only the first stream of a subject.
+func TestAStreamThatAJobOfVersion6IgnoredIsReadFromTheUpgrade_upgrade(t *testing.T) {
+	former := longtest.Former(t)
+	t.Parallel()
+	check := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	programs, err := live.Build{}.Make(t.Context())
+	check(nil, err)
+	cluster, err := live.New(live.Options{Programs: programs, Servers: 1, Direct: true})
+	check(nil, err)
+	t.Cleanup(func() { cluster.Close() })
+	m := cluster.Members()[0]
+	s := session{t, m.URL(), t.TempDir()}
+	broker, streams := startNATS(t)
+	for _, name := range []string{"a", "b"} {
+		check(streams.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{"orders." + name}}))
+	}
+	send := func(stream, id string) {
+		check(streams.Publish(t.Context(), "orders."+stream, []byte(`{"id": "`+id+`"}`)))
+	}
+
+	m.Upgrade(former)
+	s.start(m)
+	s.poll(func() error { // until the new cluster has raised the version of its state
+		_, err := s.try(`{name: order, triggers: [{nats: {url: "`+broker.ClientURL()+`", subject: "orders.*"}}], params: {id: {}}, command: "echo $id >> `+s.dir+`/orders"}`, "job apply -f -", exitOK)
+		return err
+	})
+	send("b", "ignored")
+	sent := time.Now()
+	send("a", "before")
+	s.untilFile("orders", "before")
+	s.poll(func() error {
+		if time.Since(sent) < time.Second {
+			return errors.New("an upgrade now could be in the same second")
+		}
+		return nil
+	})
+
+	m.Kill()
+	m.Upgrade(programs.Agent)
+	s.start(m)
+	send("b", "after")
+	s.untilFile("orders", "before", "after")
 }
 
 func TestAnEditLosesNoFile_long(t *testing.T) {
@@ -141,6 +197,40 @@ func TestATriggerWithoutAMemberIsAProblem_long(t *testing.T) {
 		_, err := s.try("", "status", exitFailed, "job load has a trigger that does not work: no member watches its triggers: .*role")
 		return err
 	})
+}
+
+func TestAPauseKeepsAnAutoDeleteQueue_long(t *testing.T) {
+	s := newSession(t)
+	url, _ := rabbitmqtest.Start(t)
+	check := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	conn, err := amqp.Dial(url)
+	check(nil, err)
+	defer conn.Close()
+	channel, err := conn.Channel()
+	check(nil, err)
+	check(channel.QueueDeclare("orders", true, true, false, false, nil))
+	publish := func(id string) {
+		check(nil, channel.Publish("", "orders", true, false, amqp.Publishing{MessageId: id, Body: []byte(`{"id": "` + id + `"}`)}))
+	}
+	apply := func(edit int) {
+		s.apply(fmt.Sprintf(`{name: order, triggers: [{rabbitmq: {url: %q, queue.name: orders}}],
+  params: {id: {}, edit: {default: "%d"}}, command: "echo $id >> DIR/orders"}`, url, edit))
+	}
+	apply(0)
+	publish("a")
+	s.untilFile("orders", "a")
+	s.apply(`{pause: stock, jobs: [order]}`)
+	publish("b")
+	publish("c")
+	apply(1) // it ends the subscription at once, as the pause would after some seconds
+	apply(2)
+	s.do("resume stock")
+	s.untilFile("orders", "a", "b", "c")
 }
 
 // Each edit of a job ends its subscription. Like a consumer_timeout, that is a delivery of any message that it holds.

@@ -40,6 +40,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/watch"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -393,6 +394,8 @@ func (m *member) openSources(context.Context) error {
 		Network: m.opts.Network, Vault: m.vault, RunAs: m.cfg.RunAs, Dir: filepath.Join(m.cfg.DataDir, "arrivals"),
 		Cluster: func() string { return m.file.get().Cluster },
 		Deliver: func(msg any) { m.host.Post(actors.WatcherName, msg) },
+
+		Upgraded: m.dir.Upgraded(),
 	})
 	m.onClose(func() error { m.sources.Stop(); return nil })
 	return nil
@@ -500,6 +503,9 @@ func (m *member) emit(actor string, event any) {
 	}
 	if e, ok := event.(actors.CallsExpected); ok {
 		m.executor.Expect(e)
+	}
+	if e, ok := event.(message.WatchesChanged); ok {
+		m.sources.Keep(e.Triggers)
 	}
 	if actor == actors.ComparerName {
 		m.replica.observe(event)

@@ -31,6 +31,7 @@ func listenToNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) 
 		return err
 	}
 	l := &natsListener{subscription: s, js: js, subject: o.Text("subject"), reading: map[string]bool{}, turn: make(chan struct{}, 1)}
+	l.unmarked = map[string]jetstream.ConsumerConfig{}
 	l.turn <- struct{}{}
 	defer l.readers.Wait()
 	ctx, l.end = context.WithCancelCause(ctx)
@@ -58,6 +59,8 @@ type natsListener struct {
 	readers sync.WaitGroup
 	turn    chan struct{} // empty while a reader's message is with the Watcher
 	end     context.CancelCauseFunc
+
+	unmarked map[string]jetstream.ConsumerConfig // by stream: the consumers without natsReadsAll
 }
 
 // readNewStreams begins to read the streams that have the subject and are not read yet. One that cannot be read does not
@@ -67,6 +70,7 @@ func (l *natsListener) readNewStreams(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	notBefore := sync.OnceValue(func() time.Time { return l.readSince(ctx, names) })
 	var problem error
 	var readers []func()
 	for _, name := range names {
@@ -76,15 +80,21 @@ func (l *natsListener) readNewStreams(ctx context.Context) error {
 		stream, err := l.js.Stream(ctx, name)
 		var consumer jetstream.Consumer
 		if err == nil {
-			consumer, err = l.consumer(ctx, stream)
+			consumer, err = l.consumer(ctx, stream, notBefore())
 		}
 		if problem = cmp.Or(problem, err); err == nil {
 			l.reading[name] = true
+			if config := consumer.CachedInfo().Config; config.Description == "" {
+				l.unmarked[name] = config
+			}
 			readers = append(readers, func() { l.end(l.read(ctx, consumer, isWorkQueue(stream))) })
 		}
 	}
 	if len(l.reading) == 0 {
 		return problem
+	}
+	if problem == nil {
+		l.markReadsAll(ctx)
 	}
 	l.report(problem)
 	for _, read := range readers {

@@ -24,6 +24,10 @@ const (
 
 	// formerJobsTried is how many jobs back the owner of a consumer is searched. That takes under a second.
 	formerJobsTried = 1_000_000
+
+	// natsReadsAll is the description of a consumer whose job reads all streams of its subject. Those of release 1.0.0, which
+	// read only one, have none, nor have those of 1.1.0.
+	natsReadsAll = "Orrery reads this subject in all streams"
 )
 
 // natsStreams returns the names of the streams that have a subject: at least one.
@@ -48,16 +52,44 @@ func isWorkQueue(stream jetstream.Stream) bool {
 	return stream.CachedInfo().Config.Retention == jetstream.WorkQueuePolicy
 }
 
-// consumer finds or creates the job's consumer. The server deletes one that is left unused.
-func (l *natsListener) consumer(ctx context.Context, stream jetstream.Stream) (jetstream.Consumer, error) {
+// readSince returns the time before which the job's streams without a consumer were not read, and stay unread: that of the
+// upgrade, if the job has a consumer that may be of release 1.0.0. Otherwise it is zero.
+func (l *natsListener) readSince(ctx context.Context, streams []string) time.Time {
+	subjects := []string{l.subject}
+	for _, f := range l.trigger.GetFormer() {
+		subjects = append(subjects, f.GetTrigger().GetOptions()["subject"])
+	}
+	for _, subject := range subjects {
+		for _, stream := range streams {
+			if c, err := l.js.Consumer(ctx, stream, l.group(subject)); err == nil && c.CachedInfo().Config.Description == "" {
+				return l.Upgraded
+			}
+		}
+	}
+	return time.Time{}
+}
+
+// markReadsAll records in the consumers that each stream has one. A member that joins later then skips nothing of a new stream.
+func (l *natsListener) markReadsAll(ctx context.Context) {
+	for stream, c := range l.unmarked {
+		c.Description = natsReadsAll
+		_, _ = l.js.UpdateConsumer(ctx, stream, c) // if the server refuses, the next subscription tries again
+	}
+	clear(l.unmarked)
+}
+
+// consumer finds or creates the job's consumer. A new one skips what is older than notBefore, except in a work queue. The
+// server deletes one that is left unused.
+func (l *natsListener) consumer(ctx context.Context, stream jetstream.Stream, notBefore time.Time) (jetstream.Consumer, error) {
 	config := jetstream.ConsumerConfig{
 		Durable: l.group(l.subject), FilterSubject: l.subject, AckPolicy: jetstream.AckExplicitPolicy, AckWait: 3 * checkEvery, InactiveThreshold: orrery.BookingKept,
+		Description: natsReadsAll,
 	}
 	if consumer, err := stream.Consumer(ctx, config.Durable); !errors.Is(err, jetstream.ErrConsumerNotFound) {
 		return consumer, err
 	}
 	if !isWorkQueue(stream) {
-		config.DeliverPolicy, config.OptStartTime = jetstream.DeliverByStartTimePolicy, new(l.startIn(ctx, stream).UTC())
+		config.DeliverPolicy, config.OptStartTime = jetstream.DeliverByStartTimePolicy, new(l.startIn(ctx, stream, notBefore).UTC())
 	} else if err := l.removeFormerConsumers(ctx, stream); err != nil {
 		return nil, err
 	}
@@ -70,20 +102,31 @@ func (l *natsListener) consumer(ctx context.Context, stream jetstream.Stream) (j
 
 // startIn returns where a new consumer begins: where those of the former subjects have stopped. If that is not known, it
 // begins where they did, and the keys of the bookings keep messages from running again.
-func (l *natsListener) startIn(ctx context.Context, stream jetstream.Stream) time.Time {
-	first := start(l.trigger.GetSinceNs())
+func (l *natsListener) startIn(ctx context.Context, stream jetstream.Stream, notBefore time.Time) time.Time {
+	first := latest(start(l.trigger.GetSinceNs()), notBefore)
 	for _, f := range l.trigger.GetFormer() {
 		from := start(f.GetSinceNs())
 		if c, err := stream.Consumer(ctx, l.group(f.GetTrigger().GetOptions()["subject"])); err == nil {
-			if last, err := stream.GetMsg(ctx, c.CachedInfo().AckFloor.Stream); err == nil && last.Time.After(from) {
-				from = last.Time
-			}
+			from = latest(from, stoppedAt(ctx, stream, c.CachedInfo()))
+		} else {
+			from = latest(from, notBefore)
 		}
 		if from.Before(first) {
 			first = from
 		}
 	}
 	return first
+}
+
+// stoppedAt returns the time up to which a consumer has no more to deliver; zero: unknown.
+func stoppedAt(ctx context.Context, stream jetstream.Stream, c *jetstream.ConsumerInfo) (at time.Time) {
+	if c.Config.OptStartTime != nil {
+		at = *c.Config.OptStartTime
+	}
+	if last, err := stream.GetMsg(ctx, c.AckFloor.Stream); err == nil {
+		at = latest(at, last.Time)
+	}
+	return at
 }
 
 // removeFormerConsumers frees a work queue of the idle consumers that block the subject, if this cluster made them for a

@@ -135,3 +135,49 @@ func TestAWiderSubjectContinuesWhereTheFormerStopped(t *testing.T) {
 		t.Errorf("got %v, want 3 and 4", got)
 	}
 }
+
+func TestAStreamThatWasIgnoredIsReadFromTheUpgrade(t *testing.T) {
+	w := newNATSWorld(t)
+	trigger := w.job("load", 1, "ev.*")
+	first := w.stream("a", "ev.a", jetstream.LimitsPolicy)
+	w.stream("b", "ev.b", jetstream.LimitsPolicy)
+	must(first.CreateConsumer(t.Context(), jetstream.ConsumerConfig{ // as release 1.0.0 did
+		Durable: (&subscription{Config: w.cfg, trigger: trigger}).group("ev.*"), FilterSubject: "ev.*", AckPolicy: jetstream.AckExplicitPolicy,
+		DeliverPolicy: jetstream.DeliverByStartTimePolicy, OptStartTime: new(time.Unix(0, trigger.SinceNs).UTC()),
+	}))
+	takeAll := func(trigger *orrerypb.WatchedTrigger, want ...string) {
+		t.Helper()
+		w.listen(trigger)
+		if got := slices.Sorted(slices.Values(w.take(trigger, len(want)))); !slices.Equal(got, want) {
+			t.Fatalf("got %v, want %v", got, want)
+		}
+		eventually(t, "the acknowledgements", func() bool {
+			for s := range w.js.ListStreams(t.Context()).Info() {
+				for c := range must(w.js.Stream(t.Context(), s.Config.Name)).ListConsumers(t.Context()).Info() {
+					if c.Config.FilterSubject == trigger.Trigger.Options["subject"] && c.NumPending+uint64(c.NumAckPending) > 0 {
+						return false
+					}
+				}
+			}
+			return true
+		})
+		w.Close(w.ref)
+		w.listeners.Wait()
+	}
+	w.send("ev.a", 1)
+	w.send("ev.b", 2)
+	w.cfg.Upgraded = time.Now()
+	takeAll(trigger, "1")
+
+	// A wider subject does not go back behind the upgrade either.
+	wide := w.job("load", 1, "ev.>")
+	wide.Former = []*orrerypb.FormerTrigger{{Trigger: trigger.Trigger, SinceNs: trigger.SinceNs}}
+	w.send("ev.b", 3)
+	takeAll(wide, "1", "3") // the last one that was booked comes again
+
+	// A new stream loses nothing while no member listens, even if the next one is new.
+	w.stream("c", "ev.c", jetstream.LimitsPolicy)
+	w.send("ev.c", 4)
+	w.cfg.Upgraded = time.Now()
+	takeAll(wide, "4")
+}

@@ -17,42 +17,103 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// listenToRabbitMQ consumes a queue. The server takes back what is not acknowledged when the connection ends.
+var errConsumerEnded = errors.New("the server has ended the subscription; the queue may have been deleted")
+
+// listenToRabbitMQ consumes a queue.
 func listenToRabbitMQ(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
+	if s.keeper != nil {
+		return s.keeper.serve(ctx, s, o)
+	}
+	return listenOnOwnConnection(ctx, s, o)
+}
+
+// listenOnOwnConnection consumes a queue until the subscription ends. The server then takes back what is not acknowledged.
+func listenOnOwnConnection(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
 	conn, err := connectRabbitMQ(ctx, s, o)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.CloseDeadline(time.Now().Add(time.Second)) }()
+	defer disconnect(conn)
+	c, err := consume(conn, o.Text("queue.name"))
+	if err != nil {
+		return err
+	}
+	return c.serve(ctx, s)
+}
+
+func disconnect(conn *amqp.Connection) { _ = conn.CloseDeadline(time.Now().Add(time.Second)) }
+
+// rabbitConsumer gets the messages of a queue, each after the one before is acknowledged or returned.
+type rabbitConsumer struct {
+	queue      string
+	deliveries <-chan amqp.Delivery // closed when the consumer ends
+	closed     <-chan *amqp.Error   // why the channel has ended
+	held       *amqp.Delivery       // taken from deliveries, and not acknowledged
+}
+
+func consume(conn *amqp.Connection, queue string) (*rabbitConsumer, error) {
 	channel, err := conn.Channel()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	closed := channel.NotifyClose(make(chan *amqp.Error, 1))
-	hold := func() error {
-		if len(closed) > 0 {
-			return <-closed
-		}
-		return nil
-	}
+	c := &rabbitConsumer{queue: queue, closed: channel.NotifyClose(make(chan *amqp.Error, 1))}
 	if err := channel.Qos(1, 0, false); err != nil {
-		return err
+		return nil, err
 	}
-	queue := o.Text("queue.name")
-	deliveries, err := channel.Consume(queue, "", false, false, false, false, nil)
-	if err != nil {
-		return err
+	if c.deliveries, err = channel.Consume(queue, "", false, false, false, false, nil); err != nil {
+		return nil, err
 	}
+	return c, nil
+}
+
+// failure returns the error with which the channel has ended, once.
+func (c *rabbitConsumer) failure() error {
+	if len(c.closed) > 0 {
+		return <-c.closed
+	}
+	return nil
+}
+
+// serve books messages until ctx ends or something fails. It never returns nil.
+func (c *rabbitConsumer) serve(ctx context.Context, s *subscription) error {
 	s.report(nil)
-	for d := range deliveries { // until the connection ends, as it does after ctx
-		if err := s.book(ctx, fromRabbitMQ(queue, d), hold); err != nil {
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case d, open := <-c.deliveries:
+			if !open {
+				return cmp.Or(c.failure(), errConsumerEnded)
+			}
+			c.held = &d
+		}
+		if err := s.book(ctx, fromRabbitMQ(c.queue, *c.held), c.failure); err != nil {
 			return err
 		}
-		if d.Ack(false) != nil {
-			break
+		if c.held.Ack(false) != nil {
+			return cmp.Or(c.failure(), errConsumerEnded)
+		}
+		c.held = nil
+	}
+}
+
+// giveBack returns the message that is held or waits, if there is one, to its place in the queue. That restarts the server's
+// consumer_timeout. After an error the consumer has ended.
+func (c *rabbitConsumer) giveBack() error {
+	if c.held == nil {
+		select {
+		case d, open := <-c.deliveries:
+			if !open {
+				return errConsumerEnded
+			}
+			c.held = &d
+		default:
+			return nil
 		}
 	}
-	return cmp.Or(hold(), errors.New("the server has ended the subscription; the queue may have been deleted"))
+	err := c.held.Reject(true)
+	c.held = nil
+	return err
 }
 
 // fromRabbitMQ names a message by its id and content. The id is the publisher's, and some use one for all events of an order.

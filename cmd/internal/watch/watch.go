@@ -44,6 +44,9 @@ type Config struct {
 	Cluster func() string // its id, which keeps the subscriptions of clusters apart
 	Deliver func(msg any) // to the Watcher; must not block
 
+	// Upgraded is since when the member has run release 1.1.0 or later, which reads all streams of a NATS subject.
+	Upgraded time.Time
+
 	stallsAfter time.Duration // for tests; 0: kafkaStallsAfter
 }
 
@@ -51,15 +54,20 @@ type Config struct {
 type Sources struct {
 	cfg       Config
 	listeners sync.WaitGroup
+	keeping   sync.WaitGroup
+	running   context.Context // until Stop
+	stop      context.CancelFunc
 
 	mu            sync.Mutex
 	subscriptions map[uint64]*subscription
 	scans         map[uint64]*series
+	keepers       []*keeper
 }
 
 // New returns sources that watch nothing yet.
 func New(cfg Config) *Sources {
-	return &Sources{cfg: cfg, subscriptions: map[uint64]*subscription{}, scans: map[uint64]*series{}}
+	running, stop := context.WithCancel(context.Background())
+	return &Sources{cfg: cfg, running: running, stop: stop, subscriptions: map[uint64]*subscription{}, scans: map[uint64]*series{}}
 }
 
 // broker runs a subscription until it fails or ctx ends. It never returns nil.
@@ -72,6 +80,7 @@ type subscription struct {
 	trigger *orrerypb.WatchedTrigger
 	acked   chan struct{}
 	cancel  context.CancelFunc
+	keeper  *keeper // of its queue; may be nil
 
 	masks    *strings.Replacer // of its secrets
 	reported any               // see report
@@ -79,11 +88,11 @@ type subscription struct {
 
 // Listen implements [actors.Sources].
 func (s *Sources) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(s.running)
 	sub := &subscription{Config: s.cfg, ref: ref, trigger: trigger, acked: make(chan struct{}, 1), cancel: cancel}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.subscriptions[ref] = sub
+	s.subscriptions[ref], sub.keeper = sub, s.keeperOf(trigger)
 	s.listeners.Go(func() {
 		if err := sub.run(ctx); ctx.Err() == nil {
 			s.cfg.Deliver(actors.ListenEnded{Ref: ref, Err: err.Error()})
@@ -113,33 +122,42 @@ func (s *Sources) Close(ref uint64) {
 
 // Stop ends all subscriptions and waits for them. It does not wait for scans, which may hang.
 func (s *Sources) Stop() {
+	s.stop()
 	s.mu.Lock()
-	for _, sub := range s.subscriptions {
-		sub.cancel()
-	}
 	clear(s.scans)
 	s.mu.Unlock()
 	s.listeners.Wait()
+	s.keeping.Wait()
 }
 
 // run returns an error without secrets.
-func (s *subscription) run(ctx context.Context) (err error) {
-	if s.RunAs, err = wire.ToConfinement(s.trigger.GetConfinement()).RunAs(s.RunAs); err != nil {
-		return err
-	}
-	t := orrery.Trigger{Kind: s.trigger.GetTrigger().GetKind(), Options: s.trigger.GetTrigger().GetOptions()}
-	set, known := orrery.TriggerOptions(t.Kind)
-	if !known || brokers[t.Kind] == nil {
+func (s *subscription) run(ctx context.Context) error {
+	listen := brokers[s.trigger.GetTrigger().GetKind()]
+	if listen == nil {
 		return errors.New("this member cannot listen to such a broker; upgrade it")
 	}
+	o, err := s.options()
+	if err != nil {
+		return err
+	}
+	return errors.New(s.withoutSecrets(listen(ctx, s, o)))
+}
+
+// options returns the trigger's options with the values of their secrets, and sets RunAs and masks. Its errors have no secrets.
+func (s *subscription) options() (_ *orrery.OptionValues, err error) {
+	if s.RunAs, err = wire.ToConfinement(s.trigger.GetConfinement()).RunAs(s.RunAs); err != nil {
+		return nil, err
+	}
+	t := orrery.Trigger{Kind: s.trigger.GetTrigger().GetKind(), Options: s.trigger.GetTrigger().GetOptions()}
+	set, _ := orrery.TriggerOptions(t.Kind) // each broker has them
 	secrets, masks := map[string]string{}, []string{}
 	for name, sealed := range s.trigger.GetSecrets() {
 		if len(sealed) == 0 {
-			return fmt.Errorf("secret %q is not available to this job", name)
+			return nil, fmt.Errorf("secret %q is not available to this job", name)
 		}
 		value, err := s.Vault.Open(name, sealed)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if secrets[name] = value; value != "" {
 			masks = append(masks, value, orrery.Redacted)
@@ -147,10 +165,10 @@ func (s *subscription) run(ctx context.Context) (err error) {
 	}
 	options, err := orrery.FillSecrets(t.Kind, t.Options, secrets)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	s.masks = strings.NewReplacer(masks...)
-	return errors.New(s.withoutSecrets(brokers[t.Kind](ctx, s, set.Read(options))))
+	return set.Read(options), nil
 }
 
 func (s *subscription) withoutSecrets(err error) string {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -121,6 +122,8 @@ func (o *Observer) Emit(actor string, event any) {
 		o.log.Warn("member does not respond", "member", e.Member, "incarnation", e.Incarnation)
 	case actors.HandingOver:
 		o.log.Warn("handing over leadership", "why", e.Why)
+	case message.WatchesChanged:
+		o.log.Debug("watching triggers", "count", len(e.Triggers))
 	case actors.CallsExpected:
 		o.log.Debug("connecting for a burst", "in", e.In, "servers", len(e.Calls))
 	case actors.AttemptBegun:

@@ -91,6 +91,18 @@ func (d *Dir) follow(kept []uint64, now time.Time) (uint64, error) {
 // Lineage returns the latest incarnations that ran in the directory, ascending. The slice must not be modified.
 func (d *Dir) Lineage() []uint64 { return d.lineage }
 
+// Upgraded returns since when agents of release 1.1.0 or later have run in the directory, in whole seconds. After 1.1.0
+// itself, it may be earlier. Call it after [Dir.Incarnation].
+func (d *Dir) Upgraded() (since time.Time) {
+	_ = d.db.View(func(tx *bbolt.Tx) error { // fails only once it is closed
+		if value := tx.Bucket([]byte(memberBucket)).Get([]byte(upgradedKey)); len(value) == 8 {
+			since = time.Unix(int64(binary.BigEndian.Uint64(value)), 0)
+		}
+		return nil
+	})
+	return since
+}
+
 // Used reports whether an agent has run in the directory before. Call it before [Dir.Incarnation].
 func (d *Dir) Used() bool { return len(d.lineage) > 0 }
 
@@ -125,7 +137,8 @@ const (
 	memberBucket   = "member"      // the bucket with incarnationKey
 	notesBucket    = "records"     // the bucket of the first release
 	incarnationKey = "incarnation" // the latest one; older releases write only this key
-	lineageKey     = "lineage"     // the ones before it
+	lineageKey     = "lineage"     // the ones before it; written since release 1.1.0
+	upgradedKey    = "upgraded"    // see Upgraded; an incarnation is the second of its start
 )
 
 // openFile opens or creates a file and reads the latest incarnations.
@@ -189,6 +202,15 @@ func writeLineage(db *bbolt.DB, lineage []uint64) error {
 		b, err := tx.CreateBucketIfNotExists([]byte(memberBucket))
 		if err != nil {
 			return err
+		}
+		if b.Get([]byte(upgradedKey)) == nil {
+			since := value[:8]
+			if b.Get([]byte(lineageKey)) == nil {
+				since = value[last:]
+			}
+			if err := b.Put([]byte(upgradedKey), since); err != nil {
+				return err
+			}
 		}
 		return errors.Join(b.Put([]byte(lineageKey), value[:last]), b.Put([]byte(incarnationKey), value[last:]))
 	})

@@ -259,3 +259,38 @@ func TestAFileOfTheFirstReleaseOpens(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestADirectoryKnowsWhenItLeftRelease100(t *testing.T) {
+	for name, c := range map[string]struct {
+		stored map[string]byte
+		want   int64
+	}{
+		"new":   {nil, 100},
+		"1.0.0": {map[string]byte{"incarnation": 7}, 100},
+		"1.1.0": {map[string]byte{"lineage": 5, "incarnation": 7}, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			db, err := bbolt.Open(filepath.Join(dir, "member.db"), 0o600, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			err = db.Update(func(tx *bbolt.Tx) error {
+				b, err := tx.CreateBucket([]byte("member"))
+				for key, second := range c.stored {
+					err = errors.Join(err, b.Put([]byte(key), []byte{7: second}))
+				}
+				return err
+			})
+			if err := errors.Join(err, db.Close()); err != nil {
+				t.Fatal(err)
+			}
+			d := open(t, dir)
+			for _, now := range []int64{100, 200} {
+				if _, err := d.Incarnation(time.Unix(now, 0)); err != nil || d.Upgraded().Unix() != c.want {
+					t.Errorf("after a start at %d: got %d, %v; want %d", now, d.Upgraded().Unix(), err, c.want)
+				}
+			}
+		})
+	}
+}
