@@ -160,6 +160,9 @@
 # scope to ask the provider for, besides openid; repeatable (default: profile, email and, if the provider lists it, groups)
 #oidc-scopes: []
 
+# audience that an ID token without the claim azp may have, besides oidc-client-id
+#oidc-trusted-audiences: []
+
 # domain that accounts must belong to, such as example.com; required with Google
 #oidc-domain: ""
 

@@ -71,6 +71,7 @@ type Config struct {
 	OIDCClientSecret string        `koanf:"oidc-client-secret"`
 	OIDCGroups       string        `koanf:"oidc-groups"` // name of a claim
 	OIDCScopes       []string      `koanf:"oidc-scopes"`
+	OIDCAudiences    []string      `koanf:"oidc-trusted-audiences"`
 	OIDCDomain       string        `koanf:"oidc-domain"`
 	OIDCCAFile       string        `koanf:"oidc-ca-file"`
 	LoginLasts       time.Duration `koanf:"login-lasts"`

@@ -65,7 +65,7 @@ var samples = map[string][2]string{
 	"webhook-endpoint": {"http://a", "https://b"}, "webhook-payload": {"a", "b"}, "webhook-headers": {"A: b, c", "B: c"},
 	"pre-webhook-endpoint": {"http://a", "https://b"}, "pre-webhook-payload": {"a", "b"}, "pre-webhook-headers": {"A: b", "B: c"},
 	"notify": {"slack http://a", "ntfy https://b/c"}, "cronitor-endpoint": {"http://a", "https://b"}, "external-url": {"http://a", "https://b"}, "cluster-name": {"a", "b"},
-	"oidc-issuer": {"https://a", "https://b"}, "oidc-scopes": {"email", "roles"}, "proxy-identity": {"headers", "id-token"}, "audit-to": {"tls://a", "tcp://b"},
+	"oidc-issuer": {"https://a", "https://b"}, "oidc-scopes": {"email", "roles"}, "oidc-trusted-audiences": {"api", "project"}, "proxy-identity": {"headers", "id-token"}, "audit-to": {"tls://a", "tcp://b"},
 	"notify-when":     {"failure,missed", "slow"},
 	"mail-from":       {"a@b", "b@c"},
 	"resources":       {"gpu=1", "gpu=2"},

@@ -126,6 +126,7 @@ var keys = []key{
 	{name: "oidc-client-secret", reloadable: true, secret: true, help: "secret of that application; none for a public client"},
 	{name: "oidc-groups", preset: "groups", help: "claim that lists a person's groups, such as roles or realm_access.roles"},
 	{name: "oidc-scopes", kind: kindList, help: "scope to ask the provider for, besides openid; repeatable (default: profile, email and, if the provider lists it, groups)"},
+	{name: "oidc-trusted-audiences", kind: kindList, help: "audience that an ID token without the claim azp may have, besides oidc-client-id; repeatable"},
 	{name: "oidc-domain", help: "domain that accounts must belong to, such as example.com; required with Google"},
 	{name: "oidc-ca-file", help: "CA certificates of the provider (default: the system's)"},
 	{name: "login-lasts", kind: kindDuration, preset: 12 * time.Hour, help: "how long a login is valid, and so how long a person keeps the roles of a group that they have left"},

@@ -20,7 +20,7 @@ const maxLogin = 30 * 24 * time.Hour
 func (c Config) Login() (login.Config, error) {
 	roots, err := text.ReadRoots(c.OIDCCAFile)
 	return login.Config{
-		Issuer: c.OIDCIssuer, ClientID: c.OIDCClientID, ClientSecret: c.OIDCClientSecret, GroupsClaim: c.OIDCGroups, Domain: c.OIDCDomain,
+		Issuer: c.OIDCIssuer, ClientID: c.OIDCClientID, ClientSecret: c.OIDCClientSecret, GroupsClaim: c.OIDCGroups, Domain: c.OIDCDomain, Audiences: c.OIDCAudiences,
 		Callback: strings.TrimRight(c.ExternalURL, "/") + "/v1/callback", Roots: roots, Scopes: strings.Fields(strings.Join(c.OIDCScopes, " ")),
 	}, err
 }
@@ -34,7 +34,7 @@ func (c Config) checkLogin(p *checks) {
 		p.add("oidc-domain", strconv.Quote(domain), "expected one domain, such as example.com")
 	}
 	if c.OIDCIssuer == "" {
-		if c.OIDCClientID+c.OIDCClientSecret+c.OIDCCAFile != "" || len(c.OIDCScopes) > 0 || c.OIDCDomain != "" && c.ProxyIdentity != "id-token" {
+		if c.OIDCClientID+c.OIDCClientSecret+c.OIDCCAFile != "" || len(c.OIDCScopes)+len(c.OIDCAudiences) > 0 || c.OIDCDomain != "" && c.ProxyIdentity != "id-token" {
 			p.conflict("oidc-issuer", "", "missing: the other oidc- keys have no effect without the URL of the provider")
 		}
 		return
@@ -48,6 +48,11 @@ func (c Config) checkLogin(p *checks) {
 	for _, scope := range c.OIDCScopes {
 		if strings.ContainsFunc(scope, func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }) { // RFC 6749, 3.3
 			p.add("oidc-scopes", strconv.Quote(scope), "expected names of scopes, such as [profile, email]")
+		}
+	}
+	for _, audience := range c.OIDCAudiences {
+		if audience == "" || audience == "*" {
+			p.add("oidc-trusted-audiences", strconv.Quote(audience), "expected each audience exactly as the ID token has it: a refused login names them")
 		}
 	}
 	if _, err := c.Login(); err != nil {

@@ -17,6 +17,8 @@ func TestLoginAndAuditAreChecked(t *testing.T) {
 		"oidc-issuer: https://sso.example.com":               "the provider returns browsers there",
 		"oidc-issuer: http://sso.example.com":                "expected https://",
 		"oidc-issuer: https://sso.example.org":               "api-token: missing",
+		"oidc-trusted-audiences: [api]":                      "the other oidc- keys have no effect",
+		provider + "oidc-trusted-audiences: ['*']":           "expected each audience exactly",
 		"oidc-scopes: [email]":                               "the other oidc- keys have no effect",
 		provider + "oidc-scopes: [é]":                        "expected names of scopes",
 		"proxy-identity: jwt":                                "id-token or headers",

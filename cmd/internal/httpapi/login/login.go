@@ -52,6 +52,7 @@ type Config struct {
 	ClientSecret string         // "": a public client
 	Callback     string         // the URL to which the provider returns the browser
 	Scopes       []string       // to ask for, besides openid; none: profile, email and, if the provider lists it, groups
+	Audiences    []string       // besides ClientID, that an ID token without the claim azp may have
 	GroupsClaim  string         // its name, or a path such as realm_access.roles
 	Domain       string         // to which accounts must belong; "": any
 	Roots        *x509.CertPool // nil: the system's
@@ -177,13 +178,17 @@ func (p *Provider) verify(ctx context.Context, d *discovery, f Flow, tokens *oau
 	if seconds, ok := c["nbf"].(float64); ok {
 		from = time.Unix(int64(seconds), 0)
 	}
+	untrusted := slices.DeleteFunc(slices.Clone(token.Audience), func(a string) bool { // the library has only looked for ClientID
+		return a == p.cfg.ClientID || slices.Contains(p.cfg.Audiences, a)
+	})
 	switch party := c.text("azp"); {
 	case token.Nonce != f.derive("nonce"):
 		return nil, errors.New("it belongs to another login: the nonce differs")
 	case party != "" && party != p.cfg.ClientID:
 		return nil, fmt.Errorf("it was issued to the application %q", party)
-	case party == "" && slices.ContainsFunc(token.Audience, func(a string) bool { return a != p.cfg.ClientID }): // OpenID Connect Core 3.1.3.7
-		return nil, fmt.Errorf("it has the audiences %q, and no claim azp that says to which it was issued: remove the others at the provider", token.Audience)
+	case party == "" && len(untrusted) > 0: // OpenID Connect Core 3.1.3.7
+		return nil, fmt.Errorf("it is also for the audiences %q, and has no claim azp that says to which it was issued: "+
+			"add them to oidc-trusted-audiences if you trust them, or remove them at the provider", untrusted)
 	case token.Subject == "":
 		return nil, errors.New("it names nobody: the claim sub is missing")
 	case now.Before(from.Add(-maxSkew)) || now.After(token.Expiry.Add(maxSkew)):

@@ -79,9 +79,25 @@ func TestTheFirstErrorOfTheTokenEndpointIsKept(t *testing.T) {
 
 func TestOtherAudiencesNeedAParty(t *testing.T) {
 	m := logintest.Start(t)
-	for party, result := range map[string]string{"": `"other"], and no claim azp`, m.ClientID: "<> [a]"} {
+	for party, result := range map[string]string{"": `["other"], and has no claim azp`, m.ClientID: "<> [a]"} {
 		m.QueueUser(logintest.Account{Token: object{"aud": []string{m.ClientID, "other"}, "azp": party, "groups": "a"}})
 		want(t, logIn(t, New(configOf(m), network.System())), result)
+	}
+}
+
+func TestTrustedAudiencesNeedNoParty(t *testing.T) {
+	m := logintest.Start(t)
+	cfg := configOf(m)
+	cfg.Audiences = []string{"project", "api"}
+	for result, token := range map[string]object{
+		"<> [a]": {"aud": []string{"api", m.ClientID, "project"}},
+		`["API"], and has no claim azp that says to which it was issued: add them to oidc-trusted-audiences`: {"aud": []string{m.ClientID, "project", "API"}},
+		"expected audience":               {"aud": []string{"api", "project"}},
+		`issued to the application "api"`: {"aud": []string{m.ClientID, "api"}, "azp": "api"},
+	} {
+		token["groups"] = "a"
+		m.QueueUser(logintest.Account{Token: token})
+		want(t, logIn(t, New(cfg, network.System())), result)
 	}
 }
 
