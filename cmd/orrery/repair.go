@@ -131,11 +131,11 @@ func executionDoneCommand() *cobra.Command {
 		Use:   "done [JOB] ID",
 		Short: "Mark a failed execution as done, and let the chain continue",
 		Long: "Record a success in place of an execution that did not succeed, and print its ID. Nothing runs, but the\n" +
-			"jobs that need a success follow. Results with which one of them would fail are refused.",
+			"jobs that need a success follow. A warning names each of them that the results do not fit.",
 		Example: "  orrery execution done 41 -p rows=0",
 	}
 	results := addValuesFlag(cmd, "result for the jobs that follow")
-	force := cmd.Flags().Bool("force", false, "accept results with which a job that follows will fail")
+	force := cmd.Flags().Bool("force", false, "do not warn of results that do not fit a job that follows")
 	return withExecution(cmd, byOwnID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		parts, err := c.MarkDone(cmd.Context(), id, results, *force)
 		if err != nil {

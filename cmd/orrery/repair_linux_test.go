@@ -80,16 +80,26 @@ func TestDoneChecksItsResults_long(t *testing.T) {
 - {name: load, needs: [{job: count}], params: {rows: {type: number}, table: {}, mode: {default: full}, pin: {secret: true, default: ""}}, command: "echo $table/$rows/$mode/$pin >> DIR/loaded"}`)
 	s.do("job run count -p table=a")
 	done := "execution done " + s.latest("count", "failed")
-	s.pipe("", done, exitUsage, `job "load", which follows.*parameter rows: missing`)
-	s.pipe("", done+" -p rows=many", exitUsage, "expected a number")
-	s.pipe("", done+" -p rows=1 -p mdoe=quick", exitUsage, "did you mean mode")
 	marked := s.id(done + " -p rows=1 -p mode=quick -p pin=4711 -p ticket=17")
 	s.untilFile("loaded", "a/1/quick/4711")
 	s.do("execution get count "+marked, `pin: .\[redacted\]`, `ticket: .?17`)
 
 	s.do("job run count -p table=b")
-	s.do("execution done " + s.latest("count", "failed") + " --force")
-	s.latest("load", "failed")
+	s.do("execution done "+s.latest("count", "failed")+" -p rows=many -p mdoe=quick", "did you mean mode", "expected a number")
+}
+
+func TestDoneWarnsOfMissingResults_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`
+- {name: count, schedule: "@manually", command: "false"}
+- {name: load, needs: [{job: count}], params: {rows: {type: number}, table: {}}, command: "echo $table/$rows >> DIR/loaded"}
+- {name: split, needs: [{job: count}], each: {part: {from: count.parts}}, command: "true"}`)
+	s.do("job run count")
+	s.do("execution done "+s.latest("count", "failed"),
+		`warning: .*job "load", which follows.*rows: missing.*table: missing.*orrery execution retry ID -p rows=VALUE -p table=VALUE`,
+		`warning: .*job "split", which follows.*parts.*run count again`)
+	s.do("execution retry " + s.latest("load", "failed") + " -p rows=3 -p table=a")
+	s.untilFile("loaded", "a/3")
 }
 
 func TestSecretResultsAreHandedOnSealed_long(t *testing.T) {

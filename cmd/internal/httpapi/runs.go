@@ -150,7 +150,7 @@ func retryExecution(c *call) error {
 }
 
 type markDoneParams struct {
-	Force bool `query:"force" doc:"accept results with which a job that follows will fail"`
+	Force bool `query:"force" doc:"do not warn of results that do not fit a job that follows"`
 }
 
 func markDone(c *call, q markDoneParams) error {

@@ -109,7 +109,8 @@ func repairsAChain(m *member, b *browsertest.Tab) {
 	fixed := filepath.Join(m.t.TempDir(), "fixed")
 	m.ask("POST", "v1/jobs:apply", `[{"name":"fetch","params":{"file":{}},"command":"test -e \"$file\" && echo rows=12 >> \"$ORRERY_RESULTS\""},
 		{"name":"load","parent_job":"fetch","params":{"rows":{}},"command":"false"},
-		{"name":"mail","parent_job":"load","params":{"loaded":{}},"command":"echo loaded $loaded"}]`)
+		{"name":"mail","parent_job":"load","params":{"loaded":{}},"command":"echo loaded $loaded"},
+		{"name":"bill","parent_job":"load","params":{"sum":{}},"command":"true"}]`)
 	m.ask("POST", "v1/jobs/fetch/run?wait=1m", fmt.Sprintf(`{"file":%q}`, fixed))
 	if err := os.WriteFile(fixed, nil, 0o644); err != nil {
 		m.t.Fatal(err)
@@ -131,14 +132,13 @@ func repairsAChain(m *member, b *browsertest.Tab) {
 	b.Fill("Results to hand on, as lines of name=value", "eleven")
 	b.Press("Mark as done")
 	b.Says("Expected name=value")
-	b.Fill("Results to hand on, as lines of name=value", "laoded=11")
-	b.Expect("400")
-	b.Press("Mark as done")
-	b.Says("did you mean loaded?")
+	inspect(b, "mark-done")
 	inspect(b, "mark-done")
 	b.Fill("Results to hand on, as lines of name=value", "loaded=11\n")
 	b.Press("Mark as done")
 	b.Says("Cause Marked as done")
+	b.Says("orrery execution retry ID -p sum=VALUE")
+	inspect(b, "marked-done")
 	m.until("mail follows", func() bool { return len(executionsOf(m, "mail", "state=succeeded")) > 0 })
 	goTo(b, "executions/"+executionsOf(m, "mail", "")[0].ID)
 	b.Says("loaded 11 from load")

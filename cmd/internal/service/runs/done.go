@@ -1,7 +1,9 @@
 package runs
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -12,35 +14,47 @@ import (
 )
 
 // MarkDone records a success with results in the place of the execution with an id, and returns what [Retry] does.
-// Without force, it refuses results with which a job that follows would fail.
+// Without force, it warns of each job that follows and that the results do not fit.
 func MarkDone(c *gateway.Client, id string, results map[string]string, force bool) (parts []api.Execution, done gateway.Written, err error) {
 	r := &orrerypb.Repair{Done: true, Results: results}
 	if r.Execution, err = parseRepaired(id); err != nil {
 		return nil, done, err
 	}
 	old, invalid := c.LatestExecution(r.Execution)
+	var misfits []string
 	if invalid == nil && needsRepair(old) {
-		invalid = prepareResults(c, old, r, force)
+		misfits, invalid = prepareResults(c, old, r)
 	}
 	if orrery.CodeOf(invalid) == orrery.NotFound { // the leader says what is gone
 		invalid = nil
 	}
-	return repair(c.Unless(invalid), r)
+	parts, done, err = repair(c.Unless(invalid), r)
+	if err != nil || force {
+		return parts, done, err
+	}
+	if more := len(misfits) - maxMisfits; more > 0 {
+		misfits = append(misfits[:maxMisfits], fmt.Sprintf("the results do not fit %d more of the jobs that follow: orrery status shows those that fail", more))
+	}
+	c.Warn("", misfits...)
+	return parts, done, nil
 }
 
-// prepareResults checks the results of a repair against the jobs after it that the caller can see, and seals those that
-// they declare secret.
-func prepareResults(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair, force bool) error {
+// maxMisfits is how many jobs get a warning of their own: a response has room for eight warnings.
+const maxMisfits = 6
+
+// prepareResults seals the results of a repair that the jobs after it declare secret. It returns a warning for each of
+// those jobs that the caller can see, and that the results do not fit.
+func prepareResults(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair) (misfits []string, err error) {
 	if err := orrery.CheckResults(r.Results); err != nil {
-		return err
+		return nil, err
 	}
 	view, err := c.LatestJob(old.GetJobName())
 	if err != nil {
-		return err
+		return nil, err
 	}
 	k, err := c.RecentCatalog()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	job, parent := gateway.DefinitionOf(view), orrery.Parent{Job: old.GetJobName(), Execution: orrery.ExecutionID(old.GetId()), Outcome: orrery.OutcomeSucceeded}
 	parent.Results, parent.Sealed = store.MarkedResults(old, r)
@@ -50,20 +64,40 @@ func prepareResults(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orreryp
 		if orrery.CodeOf(err) == orrery.NotFound {
 			continue
 		} else if err != nil {
-			return err
+			return nil, err
 		}
 		child := gateway.DefinitionOf(next)
 		if child.Scope() == job.Scope() || k.Scope(child.Scope()) == nil { // secret values enter no other defined scope
 			secret = append(secret, child.SecretResults(job.Name)...)
 		}
 		follows := slices.ContainsFunc(child.Needs, func(n orrery.Need) bool { return n.Job == job.Name && n.On == orrery.NeedSuccess })
-		if force || !follows || next.GetState().GetDisabled() {
+		if !follows || next.GetState().GetDisabled() {
 			continue
 		}
-		if err := child.CheckParent(parent, wire.ToGiven(store.RootValues(&job, old))); err != nil {
-			return orrery.Invalidf("the results do not fit job %q, which follows (force ignores this): %v", name, err)
+		if text := misfit(child, parent, wire.ToGiven(store.RootValues(&job, old))); text != "" {
+			misfits = append(misfits, text)
 		}
 	}
 	r.Results, r.Sealed, err = c.SealResults(r.Results, secret)
-	return err
+	return misfits, err
+}
+
+// misfit says what a job lacks in the results of its parent, and what to do about it. It returns "" if they fit.
+func misfit(child orrery.Job, parent orrery.Parent, root orrery.Given) string {
+	first := child.CheckParent(parent, root)
+	if first == nil {
+		return ""
+	}
+	var causes, flags []string
+	for _, name := range child.Params.Names() { // a check ends at its first mistake
+		alone := orrery.Job{Name: child.Name, Needs: child.Needs, Params: orrery.Params{name: child.Params[name]}}
+		if err := alone.CheckParent(parent, root); err != nil {
+			causes, flags = append(causes, err.Error()), append(flags, "-p "+name+"=VALUE")
+		}
+	}
+	if causes == nil { // its list of items, which a retry cannot be given
+		return fmt.Sprintf("the results do not fit job %q, which follows: %v; to give it its items, run %s again", child.Name, first, parent.Job)
+	}
+	return fmt.Sprintf("the results do not fit job %q, which follows: %s; if it fails, give it the values with orrery execution retry ID %s; orrery execution list %s shows the ID",
+		child.Name, strings.Join(causes, "; "), strings.Join(flags, " "), child.Name)
 }

@@ -3,10 +3,11 @@
 import { request } from "../api.js";
 import { confirm, toast } from "../dialog.js";
 import { h } from "../dom.js";
-import { ask, choice } from "../form.js";
+import { ask } from "../form.js";
 import { go, stays } from "../navigation.js";
 import { valueLines } from "../params.js";
 import { plural } from "../time.js";
+import { warnings } from "./cut.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
@@ -14,7 +15,7 @@ import { plural } from "../time.js";
  * repair sends the request, and opens the execution that it makes. With stay, or if the user has left the page,
  * it follows the execution in a message.
  * @param {Execution} x
- * @param {"retry" | "done" | "done?force"} how
+ * @param {"retry" | "done"} how
  * @param {Record<string, string>} [values]
  * @param {boolean} [stay]
  */
@@ -24,6 +25,7 @@ async function repair(x, how, values, stay) {
   const id = headers.get("X-Orrery-Execution") ?? "";
   if (stay || !stayed()) (await import("../run.js")).follow(x.job_name, id);
   else go(`#/executions/${id}`);
+  for (const warning of warnings(headers)) toast(`Warning: ${warning}`, "bad", { stays: true });
 }
 
 /**
@@ -67,10 +69,8 @@ export async function retryAll(ids) {
  */
 export function markDone(x) {
   const results = valueLines("Results to hand on");
-  const force = h("input", { type: "checkbox" });
   return ask(`Mark execution ${x.group} of ${x.job_name} as done?`, [
     h("p", null, "It counts as a success without running, and jobs that wait for one follow. The record names you."),
     results.node,
-    choice(force, "Even if a job that follows would fail with these results"),
-  ], { does: "Mark as done", act: async () => repair(x, force.checked ? "done?force" : "done", results.values()) });
+  ], { does: "Mark as done", act: async () => repair(x, "done", results.values()) });
 }
