@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 )
 
 func newKV(t testing.TB) *kv {
@@ -36,7 +38,7 @@ func content(k *kv) map[string]string {
 // hashOf is the definition of the hash, from the content alone.
 func hashOf(content map[string]string) (sum uint64) {
 	for key, value := range content {
-		sum += recordHash(key, value)
+		sum += snapshotfile.RecordHash(key, value)
 	}
 	return sum
 }
@@ -268,8 +270,8 @@ func TestRecordHashNeverChanges(t *testing.T) {
 		"moved between": {"a", "bc", 0xe6e0e08e0008116f},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := recordHash(test.key, test.value); got != test.want {
-				t.Errorf("recordHash(%q, %q) = %#x; want %#x", test.key, test.value, got, test.want)
+			if got := snapshotfile.RecordHash(test.key, test.value); got != test.want {
+				t.Errorf("snapshotfile.RecordHash(%q, %q) = %#x; want %#x", test.key, test.value, got, test.want)
 			}
 		})
 	}
@@ -282,10 +284,10 @@ func TestRecordHashSpreads(t *testing.T) {
 	changes := 0
 	for round := range rounds {
 		key, value := fmt.Sprintf("job/%05d", round), []byte(fmt.Sprintf("value %d of a record", round*7919))
-		before := recordHash(key, string(value))
+		before := snapshotfile.RecordHash(key, string(value))
 		for bit := range len(value) * 8 {
 			value[bit/8] ^= 1 << (bit % 8)
-			diff := before ^ recordHash(key, string(value))
+			diff := before ^ snapshotfile.RecordHash(key, string(value))
 			value[bit/8] ^= 1 << (bit % 8)
 			changes++
 			if n := bits.OnesCount64(diff); n < 8 || n > 56 {
@@ -307,7 +309,7 @@ func TestRecordHashSeparatesSimilarRecords(t *testing.T) {
 	seen := map[uint64]string{}
 	note := func(key, value string) {
 		record := fmt.Sprintf("%q=%q", key, value)
-		h := recordHash(key, value)
+		h := snapshotfile.RecordHash(key, value)
 		if other, ok := seen[h]; ok {
 			t.Fatalf("%s and %s have one hash", record, other)
 		}
@@ -338,7 +340,7 @@ func BenchmarkRecordHash(b *testing.B) {
 	value := strings.Repeat("v", 300)
 	b.SetBytes(300)
 	for b.Loop() {
-		recordHash("job/some-name", value)
+		snapshotfile.RecordHash("job/some-name", value)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -187,7 +188,7 @@ func (m *machine) records() uint64 {
 	s := m.servers[0]
 	var meta string
 	s.kv.view(func(t *tx) { meta, _ = t.get(metaKey) })
-	return s.Hash() - recordHash(metaKey, meta)
+	return s.Hash() - snapshotfile.RecordHash(metaKey, meta)
 }
 
 // delay makes an entry that deliver will bring later, in any order.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -24,7 +25,9 @@ const maxScheduleGroups = 100_000
 var timingFields = fieldsOf((*orrerypb.Job)(nil), "schedule", "timezone", "gap", "repeat", "starts_at_ns", "expires_at_ns", "compat", "days", "for_date")
 
 // timingOf returns a hash of the scope and the timingFields of an encoded job. It is never 0.
-func timingOf(job, scope string) uint64 { return recordHash(scope, onlyFields(job, timingFields)) | 1 }
+func timingOf(job, scope string) uint64 {
+	return snapshotfile.RecordHash(scope, onlyFields(job, timingFields)) | 1
+}
 
 // onlyFields returns some fields of an encoded record.
 func onlyFields(record string, wanted []protowire.Number) string {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -226,7 +227,7 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  timer/<time>/<id>/<kind>/<slot>  timers of executions, and of jobs by uid: set, for, n
 //	  asked/<issued>/<request id>      requests by age
 const (
-	metaKey         = "meta"
+	metaKey         = snapshotfile.MetaKey
 	inForceKey      = "in-force"
 	jobSpace        = "job/"
 	defSpace        = "def/"

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -38,12 +39,12 @@ func TestALargeStateIsPackedOnceAllServersReadThat(t *testing.T) {
 }
 
 func TestADamagedPackedChunkIsRefused(t *testing.T) {
-	header := appendFrame(nil, frameHeader, marshal(&orrerypb.SnapshotHeader{Format: formatPacked}))
+	header := snapshotfile.AppendFrame(nil, snapshotfile.Header, marshal(&orrerypb.SnapshotHeader{Format: snapshotfile.Packed}))
 	for chunk, want := range map[string]string{
 		"\x09abc": "invalid chunk",
-		string(binary.AppendUvarint(nil, maxFrame+1)): "chunk is longer than",
+		string(binary.AppendUvarint(nil, snapshotfile.MaxFrame+1)): "chunk is longer than",
 	} {
-		err := newState(t).Restore(bytes.NewReader(appendFrame(bytes.Clone(header), frameChunk, []byte(chunk))))
+		err := newState(t).Restore(bytes.NewReader(snapshotfile.AppendFrame(bytes.Clone(header), snapshotfile.Chunk, []byte(chunk))))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", chunk, err, want)
 		}

@@ -18,6 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -211,11 +212,11 @@ func frames(parts ...any) (b []byte) {
 	for _, part := range parts {
 		switch part := part.(type) {
 		case *orrerypb.SnapshotHeader:
-			b = appendFrame(b, frameHeader, marshal(part))
+			b = snapshotfile.AppendFrame(b, snapshotfile.Header, marshal(part))
 		case *orrerypb.SnapshotChunk:
-			b = appendFrame(b, frameChunk, marshal(part))
+			b = snapshotfile.AppendFrame(b, snapshotfile.Chunk, marshal(part))
 		case *orrerypb.SnapshotTrailer:
-			b = appendFrame(b, frameTrailer, marshal(part))
+			b = snapshotfile.AppendFrame(b, snapshotfile.Trailer, marshal(part))
 		case []byte:
 			b = append(b, part...)
 		}
@@ -243,13 +244,13 @@ func trailer(records ...string) *orrerypb.SnapshotTrailer {
 	w := &orrerypb.SnapshotTrailer{}
 	for i := 0; i < len(records); i += 2 {
 		w.Records++
-		w.Hash += recordHash(records[i], records[i+1])
+		w.Hash += snapshotfile.RecordHash(records[i], records[i+1])
 	}
 	return w
 }
 
 func TestRestoreRefuses(t *testing.T) {
-	header := &orrerypb.SnapshotHeader{Format: formatPlain, Index: 1}
+	header := &orrerypb.SnapshotHeader{Format: snapshotfile.Plain, Index: 1}
 	later := string(marshal(&orrerypb.StateMeta{Version: Version + 1}))
 	for name, test := range map[string]struct {
 		snapshot []byte
@@ -266,12 +267,12 @@ func TestRestoreRefuses(t *testing.T) {
 		"no format":        {frames(&orrerypb.SnapshotHeader{Index: 1}), "at byte 0: snapshot format 0"},
 		"no header":        {frames(trailer()), "at byte 0: frame of kind 3, want the header (1)"},
 		"two headers":      {frames(header, header), "at byte 10: frame of kind 1, want a chunk (2) or the trailer (3)"},
-		"an unknown kind":  {frames(header, appendFrame(nil, 9, nil)), "at byte 10: frame of kind 9"},
+		"an unknown kind":  {frames(header, snapshotfile.AppendFrame(nil, 9, nil)), "at byte 10: frame of kind 9"},
 		"no trailer":       {frames(header, chunk("a", "1")), "at byte 22: the snapshot is truncated"},
 		"more behind":      {frames(header, trailer(), []byte{0}), "at byte 16: unexpected data after the trailer"},
-		"a broken header":  {appendFrame(nil, frameHeader, []byte{0xff}), "at byte 0: invalid header: "},
-		"a broken chunk":   {frames(header, appendFrame(nil, frameChunk, []byte{0xff})), "at byte 10: invalid chunk: "},
-		"a broken trailer": {frames(header, appendFrame(nil, frameTrailer, []byte{0xff})), "at byte 10: invalid trailer: "},
+		"a broken header":  {snapshotfile.AppendFrame(nil, snapshotfile.Header, []byte{0xff}), "at byte 0: invalid header: "},
+		"a broken chunk":   {frames(header, snapshotfile.AppendFrame(nil, snapshotfile.Chunk, []byte{0xff})), "at byte 10: invalid chunk: "},
+		"a broken trailer": {frames(header, snapshotfile.AppendFrame(nil, snapshotfile.Trailer, []byte{0xff})), "at byte 10: invalid trailer: "},
 		"a key without value": {frames(header, &orrerypb.SnapshotChunk{Keys: [][]byte{[]byte("a")}}),
 			"at byte 10: chunk has 1 keys but 0 values"},
 		"keys out of order": {frames(header, chunk("b", "", "a", "")), `at byte 10: key "a" after "b", want ascending order`},
@@ -401,8 +402,8 @@ func mapsOpen() int {
 // without checksums, so that the fuzzer gets past them.
 func FuzzRestore(f *testing.F) {
 	f.Add(small(f), false)
-	f.Add([]byte{frameHeader, 2, 8, 1, frameChunk, 6, 10, 1, 'a', 18, 1, 'b', frameTrailer, 2, 8, 1}, true)
-	f.Add([]byte{frameHeader, 2, 8, 1, frameTrailer, 0}, true)
+	f.Add([]byte{snapshotfile.Header, 2, 8, 1, snapshotfile.Chunk, 6, 10, 1, 'a', 18, 1, 'b', snapshotfile.Trailer, 2, 8, 1}, true)
+	f.Add([]byte{snapshotfile.Header, 2, 8, 1, snapshotfile.Trailer, 0}, true)
 	f.Fuzz(func(t *testing.T, b []byte, seal bool) {
 		if seal {
 			b = sealed(b)
@@ -426,7 +427,7 @@ func FuzzRestore(f *testing.F) {
 func sealed(b []byte) (out []byte) {
 	for len(b) >= 2 {
 		kind, length := b[0], min(int(b[1]), len(b)-2)
-		out = appendFrame(out, kind, b[2:2+length])
+		out = snapshotfile.AppendFrame(out, kind, b[2:2+length])
 		b = b[2+length:]
 	}
 	return out

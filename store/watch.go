@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -153,7 +154,7 @@ func (s *State) Watches() (all []Watched) {
 				Job: j.Name, FirstName: first(j.FormerNames).GetName(), Uid: j.Uid, Trigger: def.Record.Job.Triggers[i], Params: def.Record.Job.Params,
 				SinceNs: def.Record.TriggersSinceNs[i], Former: formerTriggers(def.Record, int(i)), GivesBack: givesBack,
 				EachMember: def.Job.Placement(s.Config()).Targets == orrery.TargetsAll,
-			}, recordHash(key, written)})
+			}, snapshotfile.RecordHash(key, written)})
 			return true
 		})
 	})

@@ -105,7 +105,7 @@ func (c *Client) prepare(r Request) (Request, error) {
 		return r, errorf(Invalid, "path %q: expected a slash before each name, and no name that is empty, \".\" or \"..\"", r.Path)
 	}
 	r.Method = cmp.Or(r.Method, http.MethodGet)
-	h := http.Header{"User-Agent": {"orrery"}, "Accept": {"application/json, application/problem+json"}}
+	h := http.Header{"User-Agent": {"orrery-go"}, "Accept": {"application/json, application/problem+json"}}
 	switch r.Body.(type) {
 	case nil, []byte:
 	case io.Reader:

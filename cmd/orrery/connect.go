@@ -124,8 +124,10 @@ func (t *connection) dial() (*client.Client, error) {
 			t.cfg.Token = savedToken(t.cfg.Address)
 		}
 	}
+	t.cfg.Header = http.Header{"User-Agent": {"orrery/" + release()}}
 	if t.readOnly { // orrery mcp runs many commands in one process, so they must not leave connections open
-		t.cfg.Header = http.Header{"X-Orrery-Read-Only": {"true"}, "Connection": {"close"}}
+		t.cfg.Header.Set("X-Orrery-Read-Only", "true")
+		t.cfg.Header.Set("Connection", "close")
 	}
 	return client.New(t.cfg)
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -166,6 +167,9 @@ func (r *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 	from, to := io.Pipe()
 	go func() { to.CloseWithError(c.Snapshot(cmd.Context(), to)) }()
 	state, err := readState(from)
+	if _, newer := errors.AsType[*snapshotfile.Newer](err); newer {
+		err = orrery.Errorf(orrery.Conflict, "the cluster runs a later release than this program: upgrade it, or add --remote")
+	}
 	if err = errors.Join(err, from.Close()); err != nil {
 		return err
 	}

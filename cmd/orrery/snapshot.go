@@ -23,6 +23,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -35,7 +36,7 @@ func snapshotSaveCommand() *cobra.Command {
 		Use:   "save FILE",
 		Short: "Save a snapshot of the cluster to a file, or to stdout with -",
 		Long: "Save the current state of the cluster to a file. The file appears under its name only once it is\n" +
-			"complete and has been verified.",
+			"complete and has been verified. Of a cluster that is newer than this program, only the checksums are verified.",
 		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error {
 		if files[0] == "-" {
@@ -45,7 +46,11 @@ func snapshotSaveCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %d jobs, %d executions, %d bytes, index %d\n", files[0], info.Jobs, info.Executions, info.Bytes, info.Index)
+		if info.Note != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s: %d bytes, index %d\nnote: %s\n", files[0], info.Bytes, info.Index, info.Note)
+			return nil
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %d jobs, %d executions, %d bytes, index %d\n", files[0], *info.Jobs, *info.Executions, info.Bytes, info.Index)
 		return nil
 	})
 }
@@ -83,13 +88,35 @@ func writeAtomically(path string, write func(*os.File) error) error {
 type snapshotInfo struct {
 	Index      uint64    `json:"index"`
 	Term       uint64    `json:"term"`
-	Version    uint32    `json:"version"` // of Apply
-	At         time.Time `json:"at"`      // the leader's last timestamp
-	Jobs       uint64    `json:"jobs"`
-	Executions uint64    `json:"executions"`
+	Version    uint32    `json:"version"`              // of Apply
+	At         time.Time `json:"at"`                   // the leader's last timestamp
+	Jobs       *uint64   `json:"jobs,omitempty"`       // nil with a note
+	Executions *uint64   `json:"executions,omitempty"` // likewise
 	Records    int       `json:"records"`
 	Bytes      int64     `json:"bytes"`
 	Hash       string    `json:"hash"`
+	Note       string    `json:"note,omitempty"` // set if it is of a later release; Version and At are zero if its format is
+}
+
+// newerInfo returns what can be said of a snapshot of a later release.
+func newerInfo(n *snapshotfile.Newer, size int64) snapshotInfo {
+	what := fmt.Sprintf("version %d of the state", n.Meta.GetVersion())
+	if n.Meta == nil {
+		what = fmt.Sprintf("format %d", n.Header.GetFormat())
+	}
+	return snapshotInfo{
+		Index: n.Header.GetIndex(), Term: n.Header.GetTerm(), Version: n.Meta.GetVersion(), At: lastStamp(n.Meta),
+		Records: int(n.Trailer.GetRecords()), Bytes: size, Hash: fmt.Sprintf("%016x", n.Trailer.GetHash()),
+		Note: "the snapshot is of a later release (" + what + "): its checksums hold, but only that release can read and restore it",
+	}
+}
+
+// lastStamp returns the leader's last timestamp in a state, or zero.
+func lastStamp(meta *orrerypb.StateMeta) time.Time {
+	if meta.GetLastAtNs() == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, meta.GetLastAtNs()).UTC()
 }
 
 func snapshotInspectCommand() *cobra.Command {
@@ -117,17 +144,24 @@ func snapshotInspectCommand() *cobra.Command {
 func snapshotTable(a snapshotInfo) printer.Table {
 	t := printer.Table{Columns: []string{"INDEX", strconv.FormatUint(a.Index, 10)}}
 	t.Add("TERM", a.Term)
-	t.Add("VERSION", a.Version)
-	t.Add("AT", a.At)
-	t.Add("JOBS", a.Jobs)
-	t.Add("EXECUTIONS", a.Executions)
+	if a.Note == "" || a.Version != 0 {
+		t.Add("VERSION", a.Version)
+		t.Add("AT", a.At)
+	}
+	if a.Note == "" {
+		t.Add("JOBS", *a.Jobs)
+		t.Add("EXECUTIONS", *a.Executions)
+	}
 	t.Add("RECORDS", a.Records)
 	t.Add("BYTES", a.Bytes)
 	t.Add("HASH", a.Hash)
+	if a.Note != "" {
+		t.Add("NOTE", a.Note)
+	}
 	return t
 }
 
-// inspectSnapshot reads and checks a complete snapshot, as a server does to restore it.
+// inspectSnapshot reads and checks a complete snapshot, as a server does to restore it. One of a later release gets a note.
 func inspectSnapshot(path string) (info snapshotInfo, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -140,20 +174,20 @@ func inspectSnapshot(path string) (info snapshotInfo, err error) {
 		return info, orrery.Invalidf("%s is a text file, not a snapshot: use `orrery job apply` for job definitions, or `orrery job import dkron` for a Dkron export", path)
 	}
 	state, err := readState(from)
+	if newer, is := errors.AsType[*snapshotfile.Newer](err); is {
+		return newerInfo(newer, counted.n), nil
+	}
 	if err != nil {
 		return info, fmt.Errorf("%s: %w", path, err)
 	}
 	defer state.Close()
-	total := func(r *orrerypb.Request) uint64 { return state.Answer(r).GetTotal() }
+	total := func(r *orrerypb.Request) *uint64 { return new(state.Answer(r).GetTotal()) }
 	records, _ := state.Rows()
 	info = snapshotInfo{
-		Index: state.Index(), Term: state.Term(), Version: state.Meta().GetVersion(),
+		Index: state.Index(), Term: state.Term(), Version: state.Meta().GetVersion(), At: lastStamp(state.Meta()),
 		Jobs:       total(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Limit: 1}}}),
 		Executions: total(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Limit: 1}}}),
 		Records:    records, Bytes: counted.n, Hash: fmt.Sprintf("%016x", state.Hash()),
-	}
-	if at := state.Meta().GetLastAtNs(); at != 0 {
-		info.At = time.Unix(0, at).UTC()
 	}
 	return info, nil
 }
@@ -200,6 +234,12 @@ func snapshotRestoreCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		contains, restored := "a state", "the snapshot"
+		if info.Note == "" {
+			contains, restored = fmt.Sprintf("%d jobs", *info.Jobs), fmt.Sprintf("%d jobs and %d executions", *info.Jobs, *info.Executions)
+		} else { // the cluster may run that release
+			fmt.Fprintln(cmd.ErrOrStderr(), "note:", info.Note)
+		}
 		switch plan, err := planRestore(cmd.Context(), c, path); {
 		case err == nil:
 			if err := showRestorePlan(cmd.ErrOrStderr(), plan, runMissed); err != nil {
@@ -213,7 +253,7 @@ func snapshotRestoreCommand() *cobra.Command {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: cannot list the work missed since the snapshot: %v\n", err)
 		}
 		if !force {
-			return usagef("%s contains %d jobs as of index %d: add --force to replace the cluster's state with it", displayName(files[0]), info.Jobs, info.Index)
+			return usagef("%s contains %s as of index %d: add --force to replace the cluster's state with it", displayName(files[0]), contains, info.Index)
 		}
 		f, err := os.Open(path)
 		if err != nil {
@@ -223,7 +263,7 @@ func snapshotRestoreCommand() *cobra.Command {
 		if err := c.RestoreSnapshot(cmd.Context(), f, runMissed); err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "restored %d jobs and %d executions\n", info.Jobs, info.Executions)
+		fmt.Fprintln(cmd.ErrOrStderr(), "restored", restored)
 		if strings.Contains(files[0], "://") {
 			fmt.Fprintln(cmd.ErrOrStderr(), "a restore does not set the archive: for a new cluster to read and continue it, run orrery archive set")
 		}

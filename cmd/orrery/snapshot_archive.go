@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -123,6 +124,9 @@ func readSnapshotIn(ctx context.Context, b archive.Bucket, name string) (*store.
 	}
 	defer f.Close()
 	state, err := readState(bufio.NewReader(f))
+	if _, newer := errors.AsType[*snapshotfile.Newer](err); newer { // it must not be passed over for an older one
+		return nil, orrery.Errorf(orrery.Conflict, "%s is of a later release than this program: upgrade it", name)
+	}
 	if err != nil {
 		return nil, orrery.Invalidf("%s: %v", name, err)
 	}

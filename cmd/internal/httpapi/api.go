@@ -86,6 +86,8 @@ type API struct {
 	digests  *digest.Feed
 	idTokens *idtoken.Verifier
 
+	oldClients oldClients
+
 	// Limits on concurrent work.
 	rates      *rates
 	exchanges  *rates

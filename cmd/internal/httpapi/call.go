@@ -54,6 +54,9 @@ type call struct {
 	requestBody *progressBody // the request body; nil: not read
 	errorText   string        // the error, for the audit log
 
+	passedOn      bool   // another member has answered
+	oldClientRisk string // how an old client may fail with a successful response; "": in no known way
+
 	revoked atomic.Bool // the caller's rights were revoked; see activeCalls
 
 	headers sync.Mutex // guards the response headers while changes run in parallel

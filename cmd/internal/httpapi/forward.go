@@ -27,6 +27,7 @@ func forward(c *call, member, why string) error {
 			r.Out.Header.Del(headerIDToken)
 			r.Out.Header.Del(headerGroups)
 			addCaller(r.Out.Header, c.client())
+			r.Out.Header.Set(headerClientFrom, c.clientFrom())
 		},
 		Transport:     c.api.backend.RoundTripper(member),
 		FlushInterval: -1, // send events immediately
@@ -40,6 +41,7 @@ func forward(c *call, member, why string) error {
 	}
 	proxy.ServeHTTP(slowWriter{c.w, c}, c.r)
 	if failed == nil {
+		c.passedOn = true
 		return nil
 	}
 	code := orrery.Unavailable

@@ -31,6 +31,11 @@ func (a *API) Members() http.Handler {
 			a.serveArchiveTest(w, r)
 			return
 		}
+		if r.URL.Path == oldClientsPath {
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(a.oldClients.list()) // fails only if the other member disconnected
+			return
+		}
 		if r.URL.Path == withheldPath {
 			w.Header().Set("Content-Type", "application/json")
 			_ = json.NewEncoder(w).Encode(a.opts.Withheld) // fails only if the other member disconnected
@@ -82,6 +87,7 @@ func (a *API) handle(op operation) http.Handler {
 		if err == nil {
 			defer a.Gate.track(c)()
 			err = c.checkRevoked(a.dispatch(c))
+			c.noteOldClient(err)
 		}
 		if err != nil {
 			c.rejectAndDrain(err)

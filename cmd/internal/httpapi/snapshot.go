@@ -1,10 +1,13 @@
 package httpapi
 
 import (
+	"cmp"
+	"io"
 	"net/http"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -55,7 +58,44 @@ func saveSnapshot(c *call) error {
 	}
 	c.w.Header().Set("Content-Type", "application/octet-stream")
 	c.w.Header().Set("Content-Disposition", `attachment; filename="orrery.snapshot"`)
+	if c.needsOldForm() {
+		return saveInOldForm(c)
+	}
 	return c.api.backend.Backup(c.r.Context(), slowWriter{c.w, c})
+}
+
+// lastOldVersion is the version of the state of 1.1.0, the last release whose command line discards a newer snapshot.
+const lastOldVersion = 7
+
+// needsOldForm reports whether the client would discard a snapshot of the state as it is. While the state has an old
+// release's version, its snapshots stay as they are: a roll back needs them.
+func (c *call) needsOldForm() bool {
+	if c.r.UserAgent() != unversionedAgent || c.r.Header.Get("Accept") != octets+", "+problemType { // not a program with the Go client
+		return false
+	}
+	settings, err := c.client().Settings()
+	if err != nil {
+		return true // which this release restores, whatever the version
+	}
+	if settings.StateVersion() == lastOldVersion {
+		c.oldClientRisk = "1.0.0 discards the snapshot until all servers are upgraded"
+	}
+	return settings.StateVersion() > lastOldVersion
+}
+
+func saveInOldForm(c *call) error {
+	c.warn("this command line is older than the cluster: the snapshot is complete, but only upgraded servers restore it, " +
+		"and a rehearsal without --remote ignores newer features")
+	from, to := io.Pipe()
+	copied := make(chan error)
+	go func() {
+		err := snapshotfile.ForOldClients(slowWriter{c.w, c}, from)
+		from.CloseWithError(err)
+		copied <- err
+	}()
+	err := c.api.backend.Backup(c.r.Context(), to)
+	to.CloseWithError(err)
+	return cmp.Or(err, <-copied)
 }
 
 type restoreSnapshotParams struct {

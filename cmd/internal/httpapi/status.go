@@ -46,7 +46,7 @@ var statusRoutes = []operation{{
 }}
 
 func showStatus(c *call) error {
-	return c.reply(c.withLoginWarnings(c.api.reporter.Status(c.client())), nil)
+	return c.reply(c.withOldClients(c.withLoginWarnings(c.api.reporter.Status(c.client()))), nil)
 }
 func showOverview(c *call) error { return c.reply(c.api.reporter.Overview(c.client())) }
 

@@ -109,7 +109,7 @@ func TestCallsAreRequests(t *testing.T) {
 		var asked []string
 		c := connect(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
-			if r.UserAgent() != "orrery" {
+			if r.UserAgent() != "orrery-go" {
 				t.Errorf("%s is asked for by %q", r.URL, r.UserAgent())
 			}
 			asked = append(asked, strings.TrimSpace(r.Method+" "+r.URL.String()+" "+string(bytes.TrimSpace(body))))

@@ -105,6 +105,9 @@ func checkFiltersApplied(req *orrerypb.ListExecutionsRequest, response *orrerypb
 	return nil
 }
 
+// StateVersion returns the version that the state was raised to.
+func (s Settings) StateVersion() uint32 { return s.version }
+
 // StoresLists reports whether the state can write several jobs at once: see [Client.WriteJobs].
 func (s Settings) StoresLists() bool { return store.KnowsLists(s.version) }
 
