@@ -172,7 +172,10 @@ unit-test: ## test orrery.service with typical jobs, under systemd in a containe
 compose-test: image ## test the cluster of docker-compose.yml: replication, placement and leader failover
 	.ci/compose-test
 
-FORMER ?= 1879a41 48d6b2b f67f7f8 d8f73a82
+# The releases since 1.0.0, whose behaviour is promised.
+RELEASES = f67f7f8 d8f73a82
+FORMER ?= 1879a41 48d6b2b $(RELEASES)
+compat_package = ./cmd/internal/lab/compat/
 # The release with version 6 of the log. Tests named *OfVersion6* start from it, and *ThatVersion6* upgrade through it.
 SIXTH = f67f7f8
 BEFORE_SIXTH = 1879a41 48d6b2b
@@ -183,7 +186,11 @@ former-releases: $(FORMER:%=out/orrery-%) out/orrery-$(SIXTH)
 .PHONY: upgrade-test
 upgrade-test: former-releases ## run the tests named *_upgrade from each release, or from FORMER=COMMIT: a rolling upgrade, and the replay of its logs
 	$(foreach former,$(FORMER),LIVE_FORMER=$(CURDIR)/out/orrery-$(former) LIVE_SIXTH=$(CURDIR)/out/orrery-$(SIXTH) \
-		$(GOTEST) -count=1 -p 3 -run '_upgrade$$' -skip '$(call skipped_from,$(former))' $(call packages_with,^func Test.*_upgrade\b) &&) true
+		$(GOTEST) -count=1 -p 3 -run '_upgrade$$' -skip '$(call skipped_from,$(former))' $(filter-out $(compat_package),$(call packages_with,^func Test.*_upgrade\b)) &&) true
+
+.PHONY: compat-test
+compat-test: $(RELEASES:%=out/orrery-%) ## compare today's answers and due times with those of each release since 1.0.0, or of RELEASES=COMMIT
+	$(foreach release,$(RELEASES),LIVE_FORMER=$(CURDIR)/out/orrery-$(release) $(GOTEST) -count=1 -run '_upgrade$$' $(compat_package) &&) true
 
 # Both lanes of .ci/run may build one at the same time, so it appears whole or not at all.
 out/orrery-%:

@@ -1,0 +1,10 @@
+// Package compat shows that today's build behaves as each release since 1.0.0 did. It consists of tests only, and
+// `make compat-test` runs those that need a release.
+//
+//	testdata/script.txt       calls and commands, which run against a release, against today's build, and with the
+//	                          release's command line against today's server
+//	testdata/stored           definitions that a release stores, and whose due times an upgrade must keep
+//	testdata/differences.txt  every difference that is allowed, with its reason
+//
+// Each file begins with its syntax. There are no recorded results: the released programs are the reference.
+package compat
