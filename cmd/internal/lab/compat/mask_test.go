@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,10 +15,11 @@ type masks struct {
 	columns  []string         // of tables: only the digits and their units are hidden
 	patterns []*regexp.Regexp // in text and in strings: the first group, or the whole match
 	offsets  []time.Duration  // times that lie so long after the run
+	only     []string         // of one step: all other keys of its body
 }
 
 func (m masks) clone() masks {
-	return masks{slices.Clone(m.paths), slices.Clone(m.columns), slices.Clone(m.patterns), slices.Clone(m.offsets)}
+	return masks{slices.Clone(m.paths), slices.Clone(m.columns), slices.Clone(m.patterns), slices.Clone(m.offsets), nil}
 }
 
 // add reads what follows the word volatile.
@@ -88,6 +90,11 @@ func (m masks) apply(r result, c circumstances) (masked result) {
 		}
 		if text, ok := value.(string); ok {
 			return maskText(text)
+		}
+		if object, ok := value.(map[string]any); ok && path != "" && m.only != nil {
+			object = maps.Clone(object)
+			maps.DeleteFunc(object, func(key string, _ any) bool { return !slices.Contains(m.only, key) })
+			return object
 		}
 		return value
 	}).(map[string]any)

@@ -98,10 +98,12 @@ func (s *step) setOption(line string) (err error) {
 	case "save":
 		variable, path, _ := strings.Cut(value, " ")
 		s.saves = append(s.saves, [2]string{variable, path})
+	case "only":
+		s.masks.only = strings.Fields(value)
 	case "volatile":
 		err = s.masks.add(value)
 	default:
-		err = fmt.Errorf("unknown option %q: want header, until, save or volatile, or a tab before a line of the body", option)
+		err = fmt.Errorf("unknown option %q: want header, until, save, only or volatile, or a tab before a line of the body", option)
 	}
 	return err
 }
