@@ -285,6 +285,12 @@ const (
 	ForNext     = schedule.ForNext
 )
 
+// Rules names the release whose rules give a definition its meaning. See [schedule.Rules].
+type Rules = schedule.Rules
+
+// FormerRules keeps a schedule's earlier months under earlier rules. See [schedule.FormerRules].
+type FormerRules = schedule.FormerRules
+
 // Days limits a schedule to some dates. See [schedule.Days].
 type Days = schedule.Days
 
@@ -851,6 +857,16 @@ const (
 	ParamDate    = job.ParamDate
 )
 
+// Slash says whether the value of a parameter may have a / in the middle of a URL's path. See [job.Slash].
+type Slash = job.Slash
+
+// The values of [Slash].
+const (
+	SlashDefault = job.SlashDefault
+	SlashAllow   = job.SlashAllow
+	SlashRefuse  = job.SlashRefuse
+)
+
 // DateParam is the name under which options refer to the run's date. See [job.DateParam].
 const DateParam = job.DateParam
 
@@ -1004,6 +1020,16 @@ const (
 	MissedAll     = pause.MissedAll
 	MissedOnce    = pause.MissedOnce
 	MissedSkip    = pause.MissedSkip
+)
+
+// PauseHolds says what a pause of jobs holds back. See [pause.Holds].
+type PauseHolds = pause.Holds
+
+// The values of [PauseHolds].
+const (
+	HoldsDefault = pause.HoldsDefault
+	HoldsAll     = pause.HoldsAll
+	HoldsDue     = pause.HoldsDue
 )
 
 // Pauses is a list of pauses. See [pause.Pauses].

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -181,6 +182,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		StartByNs:      d.startBy(a, m),
 		Confinement:    wire.FromConfinement(d.catalog.Confinement(a.job).On(m.candidate())),
 		Legacy:         a.job.Legacy,
+		SlashParams:    jobs.SlashParams(*a.job),
 		ArchivesOutput: d.archives && a.job.History != orrery.NoHistory,
 	}
 	run.Index, run.Total = store.PositionOf(x, a.id.Slot, a.item)

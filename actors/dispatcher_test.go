@@ -78,7 +78,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 	k.d.sendRun(&attempt{
 		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1", incarnation: 1, restartable: true, item: &orrerypb.Item{Index: 1},
 		job: &orrery.Job{
-			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive, Legacy: true,
+			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive, Legacy: true, Rules: 6,
 			ExecutorConfig: map[string]string{"command": "true"}, Params: orrery.Params{"n": {Default: new("1")}}, Metadata: inShop,
 		},
 		admission: 12,

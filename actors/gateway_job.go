@@ -4,7 +4,11 @@ import (
 	"cmp"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -32,6 +36,7 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	if err := CheckLimits(secrets, tally); err != nil {
 		return nil, err
 	}
+	written := e.withRules(&job, request.GetJob())
 	e.ran = wire.Time(max(tally.GetLastSuccessNs(), tally.GetLastErrorNs()))
 	settled := e.settle()
 	keepsDue := e.keepsDue(job, settled)
@@ -43,9 +48,31 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 		return nil, err
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
-		Job: request.GetJob(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
+		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
 		Settle: decisionOrNil(settled), NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, KeepsDue: keepsDue,
 	}}, nil
+}
+
+// withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns the
+// job to store: sent, which is the same job, with those months.
+func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
+	if job.Rules == 0 && e.Version < uint32(schedule.CurrentRules) { // the state gives it its own
+		job.Rules = max(orrery.Rules(e.Version), schedule.Rules6)
+	}
+	job.Former = orrery.FormerRules{}
+	if e.Definition != nil && e.Version >= uint32(schedule.Rules8) {
+		replaced := e.Job
+		times, _ := e.timeline()
+		replaced.Former = schedule.FormerRulesOf(times)
+		job.Former = jobs.Replacing(*job, replaced, e.Config, e.at)
+	}
+	rules, until := uint32(job.Former.Rules), int32(job.Former.Until)
+	if sent.GetFormerRules() == rules && sent.GetFormerUntil() == until {
+		return sent
+	}
+	stored := proto.CloneOf(sent)
+	stored.FormerRules, stored.FormerUntil = rules, until
+	return stored
 }
 
 // delete returns the command that deletes the job.

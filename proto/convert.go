@@ -48,6 +48,7 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 		Needs: fromNeeds(j.Needs), Days: FromDays(j.Days), ForDate: uint32(j.ForDate), WaitFor: fromNeeds(j.WaitFor), FinishBy: j.FinishBy,
 		Params: FromParams(j.Params), Uses: j.Uses, PauseAfter: int64(j.PauseAfter), Legacy: j.Legacy,
 		Each: fromEach(j.Each), Parallel: int64(j.Parallel.N), ParallelPercent: j.Parallel.Percent, StopAfter: int64(j.StopAfter),
+		Rules: uint32(j.Rules), FormerRules: uint32(j.Former.Rules), FormerUntil: int32(j.Former.Until), ResourceQueue: int64(j.ResourceQueue),
 	}
 	if j.Retry != (orrery.Retry{}) {
 		w.Retry = fromRetry(j.Retry)
@@ -102,6 +103,8 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 		WaitFor: toNeeds(w.GetWaitFor()), FinishBy: w.GetFinishBy(),
 		Params: ToParams(w.GetParams()), Uses: w.GetUses(), PauseAfter: int(w.GetPauseAfter()), Legacy: w.GetLegacy(),
 		Each: toEach(w.GetEach()), Parallel: orrery.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()}, StopAfter: int(w.GetStopAfter()),
+		Rules: orrery.Rules(narrow(w.GetRules())), ResourceQueue: int(w.GetResourceQueue()),
+		Former: orrery.FormerRules{Rules: orrery.Rules(narrow(w.GetFormerRules())), Until: orrery.Date(w.GetFormerUntil())},
 	}
 	for _, t := range w.GetTriggers() {
 		j.Triggers = append(j.Triggers, ToTrigger(t))

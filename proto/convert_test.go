@@ -64,7 +64,7 @@ func fill(v reflect.Value, next *int64) {
 		v.SetString("value " + time.Duration(*next).String())
 	case reflect.Bool:
 		v.SetBool(true)
-	case reflect.Int, reflect.Int64:
+	case reflect.Int, reflect.Int32, reflect.Int64:
 		v.SetInt(*next)
 	case reflect.Uint32, reflect.Uint64:
 		v.SetUint(uint64(*next))

@@ -10,6 +10,7 @@ func FromParams(params orrery.Params) map[string]*orrerypb.Param {
 	return mapValues(params, func(p orrery.Param) *orrerypb.Param {
 		return &orrerypb.Param{
 			Type: uint32(p.Type), Choices: p.Choices, Default: p.Default, From: p.From, Secret: p.Secret, About: p.About, Position: p.Position,
+			Slash: uint32(p.Slash),
 		}
 	})
 }
@@ -19,7 +20,7 @@ func ToParams(w map[string]*orrerypb.Param) orrery.Params {
 	return mapValues(w, func(p *orrerypb.Param) orrery.Param {
 		param := orrery.Param{
 			Type: orrery.ParamType(narrow(p.GetType())), Choices: p.GetChoices(), From: p.GetFrom(), Secret: p.GetSecret(), About: p.GetAbout(),
-			Position: p.GetPosition(),
+			Position: p.GetPosition(), Slash: orrery.Slash(narrow(p.GetSlash())),
 		}
 		if p != nil {
 			param.Default = p.Default

@@ -43,7 +43,7 @@ func FromPause(p orrery.Pause) *orrerypb.Named {
 	return &orrerypb.Named{Kind: KindPause, Name: p.Name, Description: p.Description, Pause: &orrerypb.Pause{
 		Schedule: p.Schedule, ForNs: int64(p.For), Timezone: p.Timezone, Days: FromDays(p.Days),
 		FromNs: Nanos(p.From), UntilNs: Nanos(p.Until), ResumedNs: Nanos(p.Resumed), ResumedMissed: uint32(p.ResumedMissed),
-		Jobs: p.Jobs, Scope: p.Scope, Members: p.Members, Missed: uint32(p.Missed),
+		Jobs: p.Jobs, Scope: p.Scope, Members: p.Members, Missed: uint32(p.Missed), Holds: uint32(p.Holds),
 	}}
 }
 
@@ -56,6 +56,7 @@ func ToPause(w *orrerypb.Named) orrery.Pause {
 		From: Time(p.GetFromNs()), Until: Time(p.GetUntilNs()),
 		Resumed: Time(p.GetResumedNs()), ResumedMissed: orrery.Missed(narrow(p.GetResumedMissed())),
 		Jobs: p.GetJobs(), Scope: p.GetScope(), Members: p.GetMembers(), Missed: orrery.Missed(narrow(p.GetMissed())),
+		Holds: orrery.PauseHolds(narrow(p.GetHolds())),
 	}
 }
 

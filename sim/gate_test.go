@@ -90,7 +90,7 @@ func observe(r *Result, isEdit bool, slot uint32) (seen gate.Effect) {
 			case reason == orrery.ReasonUnplaced:
 				return gate.Misfire
 			case reason == orrery.ReasonParameters:
-				return gate.Fails
+				return "fails"
 			case reason == orrery.ReasonDeleted:
 				return gate.Cancelled
 			}

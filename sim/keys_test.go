@@ -52,6 +52,10 @@ var keyScenarios = map[string]string{
 	"job-params":                "job a every 10s params format=pdf",
 	"job-triggers":              "job a manually watches /in/*\njob b manually listens orders\nat 10s put file /in/a on m4\nat 10s put message orders",
 	"job-uses":                  "resource db capacity 1\njob a every 20s takes 5s uses db=1 times 2",
+	"job-resource-queue":        "resource db capacity 1\njob a every 2s uses db=1 resource-queue 2\nat 10s put resource db capacity 0",
+	"job-rules":                 "resource db capacity 1\njob a every 2s uses db=1 rules 6\nat 10s put resource db capacity 0\nlasts 1m",
+	"job-former-rules":          otherRules,
+	"job-former-until":          otherRules,
 	"job-pause-after":           "job a every 10s fails always pause-after 2",
 	"job-each":                  "job a every 20s each 3",
 	"job-parallel":              "job a every 20s takes 2s each 3 parallel 1",
@@ -86,6 +90,12 @@ var keyScenarios = map[string]string{
 	"cluster-notify-before":     "job a every 10s",
 	"cluster-notify-after":      "job a every 10s",
 }
+
+// otherRules gives a payroll the current rules between its due time under the former ones and that under these.
+const otherRules = `starts 2026-12-30T01:59:00Z
+lasts 25h
+job a cron "0 0 2 W#22 * *" for-date previous days except 01-06 rules 6
+at 5m put a cron "0 0 2 W#22 * *" for-date previous days except 01-06`
 
 // storedKeys are the keys that a simulated cluster only stores: it sends no mail, and all its processes are alike. The
 // promise jobs-linearizable breaks if a client reads the job back without the key. The value names the tests of the key's

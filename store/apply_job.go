@@ -52,6 +52,7 @@ func (c *transaction) write(command *orrerypb.PutJob) *job {
 	c.noteMove(j.Scope, scopeOfJob(command.Job))
 	c.setVersion(j, &orrerypb.JobRecord{
 		Job: command.Job, Secrets: command.Secrets, Admin: c.raisedTo(versionSecrets) && c.author.GetAdmin(), LegacyKnown: c.writesLegacyKnown(),
+		Rules: c.rulesOfWrite(),
 	}, command.NextNs)
 	c.emitWritten(j, EventJobPut)
 	c.trim(j)
@@ -109,7 +110,7 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	if former != nil {
 		record.CreatedNs = former.Record.CreatedNs
 	}
-	j.def, j.Version = c.s.define(c.s.withLegacy(c.t, record)), record.Version
+	j.def, j.Version = c.s.define(c.s.shown(c.t, record)), record.Version
 	record.TriggersSinceNs, record.FormerTriggers = c.triggersSince(j.def, former)
 	j.def.Record.TriggersSinceNs, j.def.Record.FormerTriggers = record.TriggersSinceNs, record.FormerTriggers // it may be a copy
 	j.Disabled = record.Job.Disabled

@@ -41,7 +41,7 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 	case command.Delete:
 		return c.deleteNamed(former, orrery.ReasonNone)
 	case command.Resume:
-		return c.putNamed(resumed(former.Named, c.at, command.Named.Pause.GetMissed()), former)
+		return c.putVersion(resumed(former.Named, c.at, command.Named.Pause.GetMissed()), former, nil, former.Rules)
 	case former == nil && len(c.s.catalog.refs(kind)) >= namedKept[kind]:
 		return refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first", kind, name, namedKept[kind])
 	}
@@ -54,7 +54,7 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 	// A window that was resumed stays resumed, unless the pause has only that window and is edited.
 	was := former.GetNamed().GetPause()
 	named := resumed(command.Named, was.GetResumedNs(), was.GetResumedMissed())
-	if proto.Equal(named, former.GetNamed()) {
+	if proto.Equal(named, former.GetNamed()) || proto.Equal(named, asWritten(former)) {
 		return &orrerypb.Answer{Version: former.Version}
 	}
 	if was.GetSchedule() == "" || named.Pause.GetSchedule() == "" {
@@ -77,14 +77,18 @@ func resumed(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
 // putNamed adds a version of a definition, and drops old versions by the same limits as for jobs.
 // The new version is dated by the latest stamp, so that no due time after it is decided yet.
 func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedRecord) *orrerypb.Answer {
-	return c.putVersion(named, former, c.addressesOf(named, former))
+	var rules uint32
+	if hasRules(named) {
+		rules = c.rulesOfWrite()
+	}
+	return c.putVersion(named, former, c.addressesOf(named, former), rules)
 }
 
-// putVersion is putNamed with given NamedRecord.addresses.
-func (c *transaction) putVersion(named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string) *orrerypb.Answer {
+// putVersion is putNamed with given NamedRecord.addresses and NamedRecord.rules.
+func (c *transaction) putVersion(named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string, rules uint32) *orrerypb.Answer {
 	record := &orrerypb.NamedRecord{
 		Named: named, Version: former.GetVersion() + 1, UpdatedNs: c.meta.LastAtNs, Author: c.author, Revision: c.nextRevision(),
-		Addresses:     addresses,
+		Addresses: addresses, Rules: rules,
 		ReservesUsers: named.Kind == wire.KindScope && c.raisedTo(versionReservedUsers) && !c.meta.SharesUsers,
 	}
 	if c.trial {
@@ -160,7 +164,7 @@ func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
 // nextRevision follows the log's index, so that a revision is not used again after a backup is restored.
 func (c *transaction) nextRevision() uint64 { return max(c.meta.Revision+1, c.s.index) }
 
-// reviseAll parses all definitions again, after a change of the cluster's zone.
+// reviseAll parses all definitions again, after a change of the cluster's zone or a migration.
 func (c *transaction) reviseAll() {
 	if c.meta.Revision != 0 {
 		c.meta.Revision = c.nextRevision()
@@ -182,6 +186,7 @@ func (c *transaction) redateNamed(now int64) {
 				versions[i].NamedRecord = &orrerypb.NamedRecord{
 					Named:   resumed(v.Named, min(pause.GetResumedNs(), now), pause.GetResumedMissed()),
 					Version: v.Version, UpdatedNs: now, Author: v.Author, Revision: c.nextRevision(), Addresses: v.Addresses, ReservesUsers: v.ReservesUsers,
+					Rules: v.Rules,
 				}
 			}
 		}

@@ -37,6 +37,7 @@ type Work struct {
 	lastToken  uint64
 	workers    []*orrerypb.WorkerRecord
 	archive    keptArchive
+	version    uint32 // of Apply
 }
 
 // progress identifies an execution across states, and how far it has come.
@@ -60,6 +61,7 @@ func progressOf(x *orrerypb.ExecutionRecord, slots []*orrerypb.SlotRecord) progr
 // work returns the executions that this state has run.
 func (s *State) work() Work {
 	w := Work{executions: map[uint64]progress{}, lastRun: map[string]int64{}, starts: map[string]string{}, catalog: s.catalog}
+	w.version = s.meta.GetVersion()
 	s.kv.view(func(t *tx) {
 		t.scan(execSpace, "", func(_, value string) bool {
 			x := new(orrerypb.ExecutionRecord)
@@ -201,7 +203,7 @@ func (c backupTransaction) keepPauses() {
 func (c *transaction) restoreNamed(record *orrerypb.NamedRecord) {
 	if former := c.s.catalog.current(refOf(record.Named.Kind, record.Named.Name)); !protobuf.Equal(record.Named, former.GetNamed()) || !slices.Equal(record.Addresses, former.Addresses) {
 		c.author, c.meta.LastAtNs = record.Author, max(c.meta.LastAtNs, c.at)
-		c.putVersion(record.Named, former, record.Addresses)
+		c.putVersion(record.Named, former, record.Addresses, record.Rules)
 	}
 }
 

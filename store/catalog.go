@@ -235,6 +235,12 @@ func (c *Catalog) Move(jobs ...*orrerypb.MovedDue) *orrerypb.Command {
 // job's current version; if its Schedule is nil, so is s.
 func (c *Catalog) Timeline(def *Definition, j *orrerypb.JobState) (s *orrery.Schedule, head time.Time) {
 	head = wire.Time(dueOf(j))
+	if finishing := c.finishingMonth(def, j); finishing != def {
+		def = finishing
+		if !head.IsZero() {
+			head = def.Schedule.Next(head.Add(-1))
+		}
+	}
 	s = def.Schedule.Reaching(head)
 	if s == nil || len(def.calendars) == 0 || !enabled(j) {
 		return s, head

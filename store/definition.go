@@ -157,7 +157,7 @@ func (s *State) definition(t *tx, uid, version uint64) *Definition {
 	if record == nil {
 		return nil
 	}
-	def := s.define(s.withLegacy(t, record))
+	def := s.define(s.shown(t, record))
 	s.versions.put(def)
 	return def
 }

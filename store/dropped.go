@@ -205,11 +205,11 @@ func (t *twin) compareJobs(kept, other *State, lacks map[string]int64) (dropped 
 	return dropped
 }
 
-// sameDefinition compares what users wrote: Legacy is inferred. Either may be nil.
+// sameDefinition compares what users wrote: Legacy and Rules are inferred. Either may be nil.
 func sameDefinition(a, b *orrerypb.Job) bool {
-	if a != nil && a.Legacy != b.GetLegacy() {
+	if a != nil {
 		a = proto.CloneOf(a)
-		a.Legacy = !a.Legacy
+		a.Legacy, a.Rules = b.GetLegacy(), b.GetRules()
 	}
 	return proto.Equal(a, b)
 }

@@ -1,10 +1,13 @@
 package store
 
 import (
+	"math"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -50,19 +53,38 @@ func (c *transaction) shed(j *job, x *execution) bool {
 		return false
 	case source == gate.Chain:
 		return c.shedChained(j, x)
-	case source != gate.DueTime, !x.usesResources(), j.def.Job.StartDeadline > 0, j.Open-j.Waiting < gate.MaxInLine, c.s.knobs["pile-up"]:
+	case source != gate.DueTime, !x.usesResources(), c.s.knobs["pile-up"]:
+		return false
+	}
+	limit := c.lineLimit(j)
+	if j.Open-j.Waiting < uint64(limit) {
 		return false
 	}
 	inLine := slices.DeleteFunc(openIDs(c.t, j.Uid), func(id uint64) bool {
 		other := c.execution(id)
 		return !other.Ready || sourceOf(other.ExecutionRecord) != gate.DueTime
 	})
-	if len(inLine) < gate.MaxInLine {
+	if len(inLine) < limit {
 		return false
 	}
 	c.reportMissed(j, x, orrery.ReasonPiledUp)
 	c.skip(x, orrery.ReasonPiledUp, inLine[0])
 	return true
+}
+
+// lineLimit returns how many due times of a job may wait for resources.
+func (c *transaction) lineLimit(j *job) int {
+	const none = math.MaxInt
+	knowsRules := c.raisedTo(versionRules) && !c.s.knobs["forget-rules"]
+	switch job := &j.def.Job; {
+	case knowsRules && job.ResourceQueue > 0:
+		return job.ResourceQueue
+	case job.StartDeadline > 0:
+		return none
+	case knowsRules && len(job.Uses) > 0 && c.s.rulesOf(j.def.Record) == schedule.Rules6:
+		return none
+	}
+	return gate.MaxInLine
 }
 
 // shedChained applies the missed of a pause to the chained runs that come in it. The latest ones stay.
@@ -108,10 +130,13 @@ func (c *transaction) followEdit(j *job) {
 }
 
 // update moves an execution without members to the current version of its job, and reports whether that is another one.
-// It keeps its due time, its date and its values.
+// It keeps its due time, its date and its values, and its version if those values would not fit.
 func (c *transaction) update(j *job, x *execution) bool {
 	former := x.JobVersion
 	if former == j.Version || hasSlots(x.ExecutionRecord) || x.Elsewhere || j.def.Job.Elsewhere() || c.s.knobs["keep-old-version"] {
+		return false
+	}
+	if c.raisedTo(versionKeptFits) && isUnfit(x, j.def) && !c.s.knobs["follow-unfit-edit"] {
 		return false
 	}
 	c.leaveLine(x)
@@ -125,6 +150,25 @@ func (c *transaction) update(j *job, x *execution) bool {
 	c.releaseVersion(j, former)
 	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionUpdated})
 	return true
+}
+
+// isUnfit reports whether an edit would make an execution fail by the names of its values: it removes a parameter that the
+// execution was given a value for, or requires a new one that no other job can supply.
+func isUnfit(x *execution, next *Definition) bool {
+	given := wire.ToGiven(x.Given)
+	if next.Job.Params.CheckDeclared(given) != nil {
+		return x.def.Job.Params.CheckDeclared(given) == nil
+	}
+	for name, p := range next.Job.Params {
+		_, plain := given.Values[name]
+		_, sealed := given.Sealed[name]
+		was, had := x.def.Job.Params[name]
+		required, wasRequired := p.Default == nil, had && was.Default == nil
+		if required && !wasRequired && !plain && !sealed && len(x.Parents) == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // force lets an execution that waits for other jobs, or is held, go on.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -69,6 +70,7 @@ func (c *transaction) setHolds(command *orrerypb.Holds) *orrerypb.Answer {
 		} else {
 			h.LastExecution = c.meta.LastExecution
 		}
+		h.DueOnly = c.holdsDueOnly(h.Pause)
 	}
 	record := encode(next)
 	if former, _ := c.t.get(inForceKey); record == former {
@@ -79,6 +81,12 @@ func (c *transaction) setHolds(command *orrerypb.Holds) *orrerypb.Answer {
 	}
 	c.reviewAllHolds()
 	return &orrerypb.Answer{Changed: true}
+}
+
+// holdsDueOnly reports whether a pause lets executions start.
+func (c *transaction) holdsDueOnly(name string) bool {
+	pause := c.s.catalog.current(refOf(wire.KindPause, name)).GetNamed().GetPause()
+	return c.raisedTo(versionRules) && orrery.PauseHolds(pause.GetHolds()) == orrery.HoldsDue && !c.s.knobs["forget-rules"]
 }
 
 func covers(h *orrerypb.Hold, j *job) bool {
@@ -94,7 +102,7 @@ func (c *transaction) isPaused(j *job) bool {
 // pauses that were in force when a person asked for it.
 func (c *transaction) pauseOf(j *job, x *execution) (strictest *orrerypb.Hold) {
 	for _, h := range c.s.holds(c.t) {
-		if x.Backfill <= h.LastExecution && covers(h, j) && (strictest == nil || h.Missed > strictest.Missed) {
+		if !h.DueOnly && x.Backfill <= h.LastExecution && covers(h, j) && (strictest == nil || h.Missed > strictest.Missed) {
 			strictest = h
 		}
 	}

@@ -40,6 +40,8 @@ var Knobs = orrery.Knobs{
 	{Name: "start-in-pause", Component: "Store", Breaks: "a run that waits starts although its job is paused or disabled"},
 	{Name: "keep-old-version", Component: "Store", Breaks: "a run that waits does not follow an edit of its job"},
 	{Name: "pile-up", Component: "Store", Breaks: "due times wait for a resource without a bound"},
+	{Name: "follow-unfit-edit", Component: "Store", Breaks: "a run that waits follows an edit that its values do not fit, and fails"},
+	{Name: "forget-rules", Component: "Store", Breaks: "a pause holds runs although it should hold only due times, and a job has the default line for resources"},
 	{Name: "chain-takes-today", Component: "Store", Breaks: "a chained run is for the day on which it starts, not for its parent's date"},
 	{Name: "backfill-before-tonight", Component: "Store", Breaks: "a due time is skipped because a backfill runs"},
 	{Name: "backfill-all-at-once", Component: "Store", Breaks: "a backfill starts as many runs as the overlap policy allows"},

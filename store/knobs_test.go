@@ -75,6 +75,8 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"first-end-closes-date": {"raise-version 7\n put a next=20s\n put b waits=a next=30s\n run a date=1\n work 1 ok\n at 30s\n fire a fires=20s date=1\n fire b fires=30s date=1", script},
 		"start-in-pause":        {"raise-version 7\n put a next=10s\n fire a fires=10s\n pause", script},
 		"keep-old-version":      {"raise-version 7\n put a\n run a\n put a retries=1", script},
+		"follow-unfit-edit":     {"raise-version 8\n put a params=n:0\n run a p=n:1\n put a", script},
+		"forget-rules":          {"raise-version 6\n resource db 1\n put a uses=db:1 next=1s\n resource db 0\n raise-version 8\n" + piling, script},
 		"edit-restarts-trigger": {"raise-version 7\n put a files=/in/*\n at 1h\n put a files=/in/* settle=1m\n watches", script},
 		"pile-up":               {"raise-version 7\n resource db 1\n put a uses=db:1 next=1s\n resource db 0\n" + piling, script},
 

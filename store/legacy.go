@@ -17,7 +17,7 @@ import (
 //
 // From version 7 on, new records need no inference. What Apply does never depends on Legacy.
 
-// withLegacy returns a record as readers get it: with Legacy set if that applies and makes a difference. It does
+// withLegacy returns a record with Legacy set if that applies and makes a difference. It does
 // not modify its argument.
 func (s *State) withLegacy(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
 	if record == nil || record.LegacyKnown && !record.LegacyKept || record.Job.GetLegacy() || !dependsOnLegacy(record.Job) || !s.isLegacy(t, record) {
@@ -92,6 +92,9 @@ func (c *transaction) toggled(j *job, disabled bool) *orrerypb.JobRecord {
 	record := &orrerypb.JobRecord{Job: withDisabled(stored.Job, disabled), Secrets: stored.Secrets, Admin: stored.Admin}
 	if c.raisedTo(versionLegacy) {
 		record.LegacyKnown, record.LegacyKept = true, c.s.isLegacy(c.t, stored)
+	}
+	if c.raisedTo(versionRules) {
+		record.Rules = uint32(c.s.rulesOf(stored))
 	}
 	return record
 }

@@ -106,7 +106,10 @@ func (j *lazyJob) view() *orrerypb.JobView {
 		record := new(orrerypb.JobRecord)
 		j.q.t.spend(workOfDecoding(j.definition))
 		decode(j.definition, record)
-		v.Record = j.q.s.withLegacy(j.q.t, record)
+		v.Record = j.q.s.shown(j.q.t, record)
+	}
+	if v.Record.DatesMoved {
+		v.Record = j.q.s.catalog.finishingMonth(j.q.s.withSchedule(j.q.t, j.uid, v.State.Version), v.State).Record
 	}
 	if j.q.s.kv.count(edgeSpace) == 0 {
 		return v
@@ -128,7 +131,7 @@ func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
 	if oldest := view.State.Oldest; req.GetFormer() && oldest != 0 {
 		for version := view.State.Version - 1; version >= oldest; version-- {
 			if record := loadDefinition(q.t, uid, version); q.sees(scopeOfJob(record.GetJob())) {
-				view.Former = append(view.Former, q.s.withLegacy(q.t, record))
+				view.Former = append(view.Former, q.s.shown(q.t, record))
 			}
 		}
 	}

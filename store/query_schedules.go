@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -22,7 +23,8 @@ import (
 const maxScheduleGroups = 100_000
 
 // timingFields are the fields of a job that [orrery.Job.ScheduleSpec] reads, except for its name.
-var timingFields = fieldsOf((*orrerypb.Job)(nil), "schedule", "timezone", "gap", "repeat", "starts_at_ns", "expires_at_ns", "compat", "days", "for_date")
+var timingFields = fieldsOf((*orrerypb.Job)(nil), "schedule", "timezone", "gap", "repeat", "starts_at_ns", "expires_at_ns", "compat", "days", "for_date",
+	"rules", "former_rules", "former_until")
 
 // timingOf returns a hash of the scope and the timingFields of an encoded job. It is never 0.
 func timingOf(job, scope string) uint64 {
@@ -59,6 +61,7 @@ type grouping struct {
 type timingGroups struct {
 	draws    schedule.Draws
 	anchored bool
+	byRules  bool           // the due times depend on the rules of a job's record
 	plain    *scheduleGroup // that of the empty variant
 	variants map[string]*scheduleGroup
 }
@@ -164,10 +167,11 @@ func (g *grouping) groupOf(j *lazyJob, name string) *scheduleGroup {
 
 func (g *grouping) newTiming(j *lazyJob) *timingGroups {
 	alike := new(timingGroups)
+	alike.byRules = hasForDate(j.jobRow)
 	shared, anchored := schedule.Shared(schedule.Spec{Text: j.text(jobSchedule), Name: j.name()})
 	if alike.anchored = anchored; shared.Name != "" {
 		g.t.spend(workOfParsing)
-		record := timingRecord(j.jobRow)
+		record := g.timingRecord(j.jobRow)
 		alike.draws = schedule.DrawsOf(wire.ToJob(record.Job).ScheduleSpec(g.config, wire.Time(record.CreatedNs)))
 	}
 	return alike
@@ -179,6 +183,10 @@ func (g *grouping) variantOf(alike *timingGroups, j *lazyJob, name string) []byt
 	variant := alike.draws.Append(g.variant[:0], name)
 	if alike.anchored {
 		variant = binary.AppendUvarint(variant, peekNumber(j.definition, recordCreated)/uint64(time.Second))
+	}
+	if alike.byRules {
+		g.t.spend(workOfDecoding(j.definition))
+		variant = append(variant, byte(g.timingRecord(j.jobRow).Job.Rules))
 	}
 	for _, pattern := range g.patterns {
 		variant = append(variant, ifElse[byte](matchesName(pattern, name), 1, 0))
@@ -193,13 +201,24 @@ func (g *grouping) variantOf(alike *timingGroups, j *lazyJob, name string) []byt
 func (g *grouping) show(group *scheduleGroup) *orrerypb.ScheduleGroup {
 	g.t.spend(workOfDecoding(group.example.definition))
 	g.trim(group)
-	return &orrerypb.ScheduleGroup{Example: timingRecord(group.example), Scope: group.example.scopeName(), Jobs: group.jobs, Names: group.names}
+	return &orrerypb.ScheduleGroup{Example: g.timingRecord(group.example), Scope: group.example.scopeName(), Jobs: group.jobs, Names: group.names}
 }
 
 // timingRecord returns the parts of a job's record that determine its due times.
-func timingRecord(row jobRow) *orrerypb.JobRecord {
+func (g *grouping) timingRecord(row jobRow) *orrerypb.JobRecord {
 	job, record := peekBytes(row.definition, recordJob), &orrerypb.JobRecord{Job: new(orrerypb.Job)}
 	decode(onlyFields(job, timingFields), record.Job)
 	record.Job.Name, record.CreatedNs = peekBytes(job, jobName), int64(peekNumber(row.definition, recordCreated))
+	if hasForDate(row) && jobs.CountsWorkingDates(wire.ToJob(record.Job)) {
+		whole := new(orrerypb.JobRecord)
+		decode(row.definition, whole)
+		record.Job.Rules = uint32(g.s.rulesOf(whole))
+	}
 	return record
+}
+
+var jobForDate = fieldsOf((*orrerypb.Job)(nil), "for_date")[0]
+
+func hasForDate(row jobRow) bool {
+	return peekNumber(peekBytes(row.definition, recordJob), jobForDate) != 0
 }

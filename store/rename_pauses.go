@@ -88,7 +88,7 @@ func (c *transaction) renameInPause(current *orrerypb.NamedRecord, j *job, to st
 	if current.Author == nil { // it stays one that pause_after began
 		c.author = nil
 	}
-	written := c.putNamed(named, current)
+	written := c.putVersion(named, current, nil, current.Rules)
 	c.author = author
 	c.addAudit(&orrerypb.AuditRecord{Action: ActionPutPause, About: name, Version: written.Version, Scope: named.Pause.Scope})
 	c.renameInHolds(current.Named.Name, named)

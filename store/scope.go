@@ -181,8 +181,11 @@ func (s *State) keepAccess(as Raised) (revived []string) {
 		if now.Scoped() || len(as.Work.tokens) > 0 {
 			c.raiseVersion(&orrerypb.RaiseVersion{Version: versionScopes}) // all servers offer it
 		}
+		raise := func(version uint32) { // likewise; a stop at version 7 would give the definitions its rules
+			c.raiseVersion(&orrerypb.RaiseVersion{Version: max(version, as.Work.version)})
+		}
 		if len(as.Work.workers) > 0 || slices.ContainsFunc(as.Work.tokens, (*orrerypb.TokenRecord).GetWorker) {
-			c.raiseVersion(&orrerypb.RaiseVersion{Version: versionWorkers}) // likewise
+			raise(versionWorkers)
 		}
 		c.meta.LastToken = max(c.meta.LastToken, as.Work.lastToken)
 		for _, token := range as.Work.tokens {
@@ -195,10 +198,10 @@ func (s *State) keepAccess(as Raised) (revived []string) {
 				record.Named.Team.Roles, record.Named.Team.Pipelines, record.Named.Team.ReadTokens = nil, nil, nil
 			}
 			if admitsPrograms(record.Named.Team) {
-				c.raiseVersion(&orrerypb.RaiseVersion{Version: versionPipelines}) // all servers offer it
+				raise(versionPipelines)
 			}
 			if len(record.Named.Team.GetQuotas()) > 0 {
-				c.raiseVersion(&orrerypb.RaiseVersion{Version: versionQuotas}) // likewise
+				raise(versionQuotas)
 			}
 			c.restoreNamed(record)
 		}

@@ -135,6 +135,12 @@ const (
 	versionGate          = 7 // pauses hold starts; waiting executions follow edits; a date is open while runs are due for it
 )
 
+// Features of version 8.
+const (
+	versionRules    = 8 // definitions record their rules; holds of a pause, resource_queue of a job, slash of a parameter
+	versionKeptFits = 8 // a waiting execution keeps its version if its values do not fit an edit
+)
+
 // TooOld is the value with which Apply panics if the cluster was raised to a version that this
 // release does not know. This is not a bug: the server stops before it does anything wrong, and
 // a newer release can continue.
@@ -168,7 +174,33 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 	if c.GetWriteToken().GetCreate().GetWorker() { // not in fieldsNeed: an older leader passes the field on, and its state refuses the role
 		return versionWorkers
 	}
-	return max(fieldsNeed(c), textsNeed(c))
+	return max(fieldsNeed(c), textsNeed(c), rulesNeed(c))
+}
+
+// rulesNeed returns the version that knows the rules of the definitions in a command, and their keys that choose a rule.
+// It is not part of fieldsNeed: an older leader passes these fields on, and its state stores them.
+func rulesNeed(c *orrerypb.Command) uint32 {
+	if c.GetWriteNamed().GetNamed().GetPause().GetHolds() != 0 {
+		return versionRules
+	}
+	needs := jobRulesNeed(c.GetPutJob().GetJob())
+	for _, put := range c.GetWriteJobs().GetPuts() {
+		needs = max(needs, jobRulesNeed(put.GetJob()))
+	}
+	return needs
+}
+
+func jobRulesNeed(j *orrerypb.Job) uint32 {
+	chooses := j.GetFormerRules() != 0 || j.GetResourceQueue() != 0
+	for _, params := range []map[string]*orrerypb.Param{j.GetParams(), j.GetEach().GetParams()} {
+		for _, p := range params {
+			chooses = chooses || p.GetSlash() != 0
+		}
+	}
+	if chooses {
+		return versionRules
+	}
+	return min(j.GetRules(), versionRules) // validation refuses a later number
 }
 
 // textsNeed returns the highest textNeeds of the jobs that a command writes, alone or in a list.
@@ -477,6 +509,9 @@ func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Ans
 	}
 	if former < versionKeptByAge && c.raisedTo(versionKeptByAge) {
 		c.migrateCut()
+	}
+	if former < versionRules && c.raisedTo(versionRules) {
+		c.migrateRules(former)
 	}
 	if former < versionEnds && c.keepsExpired() {
 		c.migrateExpiries()

@@ -68,10 +68,12 @@ type Job struct {
 	Params         map[string]Param             `json:"params,omitzero"`          // parameters of a run, by name; forms keep their order
 	Triggers       []Trigger                    `json:"triggers,omitzero"`        // calls, files and messages that start the job
 	Uses           map[string]Amount            `json:"uses,omitzero"`            // amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'
+	ResourceQueue  int                          `json:"resource_queue,omitzero"`  // with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline
 	PauseAfter     int                          `json:"pause_after,omitzero"`     // pause the job after this many failures in a row; 0 is never
 	History        *int                         `json:"history,omitzero"`         // number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age
 	Notify         *Notify                      `json:"notify,omitzero"`          // webhooks of the job, and when to send notifications
 	Compat         string                       `json:"compat,omitzero"`          // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
+	Rules          int                          `json:"rules,omitzero"`           // the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed
 	Legacy         bool                         `json:"legacy,omitzero"`          // the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference
 	Command        string                       `json:"command,omitzero"`         // shorthand for executor shell with this command
 	SkipCount      uint64                       `json:"skip_count,omitzero"`      // read-only: number of skipped due times
@@ -123,6 +125,7 @@ type Param struct {
 	Default *string  `json:"default,omitzero"` // without it, a value is required; '""' makes any type optional
 	From    string   `json:"from,omitzero"`    // path to the value in a call, a message, the item of each or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name
 	Secret  bool     `json:"secret,omitzero"`  // encrypt the value, and mask it wherever it is shown
+	Slash   string   `json:"slash,omitzero"`   // whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the run (default, allow, refuse)
 	About   string   `json:"about,omitzero"`   // description, shown in forms
 }
 

@@ -122,7 +122,7 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, y
 			deleted = append(deleted, name)
 		}
 		for _, caution := range change.Cautions {
-			fmt.Fprintf(cmd.ErrOrStderr(), "about to change job %s: %s\n", printer.Plain(change.Name), printer.Plain(caution))
+			fmt.Fprintf(cmd.ErrOrStderr(), "about to change %s %s: %s\n", cmp.Or(change.Kind, api.KindJob), printer.Plain(change.Name), printer.Plain(caution))
 			question = "Apply these changes?"
 		}
 	}

@@ -143,6 +143,8 @@ func pauseSetCommand() *cobra.Command {
 	f.StringVar(&p.Scope, "scope", "", "pause only the jobs of this scope")
 	f.StringToStringVar(&p.Members, "members", nil, "instead of pausing jobs, start nothing on the members with this tag=value; repeatable")
 	f.StringVar(&p.Description, "description", "", "the reason for the pause")
+	f.StringVar(&p.Holds, "holds", "", "all: also runs that have not started; due: only due times and bookings, so chains continue (default: all)")
+	completeFlag(cmd, "holds", "all", "due")
 	f.BoolVar(&dryRun, "dry-run", false, "show what it would hold back, and change nothing")
 	missedFlag(cmd, &p.Missed, "each job's misfire policy")
 	_ = cmd.RegisterFlagCompletionFunc("jobs", completeList(completeNames(jobNames)))

@@ -39,7 +39,6 @@ const (
 	Refused   Effect = "refused"   // the request fails
 	Follows   Effect = "follows"   // it runs the new definition
 	Keeps     Effect = "keeps"     // it runs the definition that it began with
-	Fails     Effect = "fails"     // with the reason parameters
 	Cancelled Effect = "cancelled" // it never starts
 )
 
@@ -66,13 +65,13 @@ var table = [...]Rules{
 	//            pause, schedule, disabled, wait_for, overlap, resources, scope, member; edit, unfit, delete
 	{"due time", Waits, Waits, Waits, Waits, Overlap, Waits, Misfire, Misfire, Follows, Follows, Cancelled},
 	{"catch-up", Waits, Waits, Waits, Waits, Waits, Waits, Misfire, Misfire, Follows, Follows, Cancelled},
-	{"person", Passes, Passes, Passes, Passes, Overlap, Waits, Waits, Waits, Follows, Fails, Cancelled},
+	{"person", Passes, Passes, Passes, Passes, Overlap, Waits, Waits, Waits, Follows, Keeps, Cancelled},
 	{"chain", Waits, Passes, Waits, Waits, Overlap, Waits, Waits, Waits, Follows, Follows, Cancelled},
-	{"backfill", Waits, Passes, Passes, Waits, Waits, Waits, Waits, Waits, Follows, Fails, Cancelled},
-	{"booking", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Fails, Cancelled},
-	{"trigger", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Fails, Cancelled},
+	{"backfill", Waits, Passes, Passes, Waits, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
+	{"booking", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
+	{"trigger", Waits, Waits, Waits, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
 	{"retry", Passes, Passes, Passes, Passes, Passes, Waits, Waits, Waits, Keeps, Keeps, Cancelled},
-	{"repair", Passes, Passes, Passes, Passes, Waits, Waits, Waits, Waits, Follows, Fails, Cancelled},
+	{"repair", Passes, Passes, Passes, Passes, Waits, Waits, Waits, Waits, Follows, Keeps, Cancelled},
 	{"test run", Passes, Passes, Passes, Passes, Refused, Refused, Refused, Refused, Keeps, Keeps, Keeps},
 	{"item", Inherits, Inherits, Inherits, Passes, Passes, Waits, Waits, Waits, Keeps, Keeps, Cancelled},
 }

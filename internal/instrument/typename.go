@@ -17,6 +17,7 @@ var renamed = map[string]string{
 	"option.Kind":     "OptionKind",
 	"option.Values":   "OptionValues",
 	"placement.Users": "ScopeUsers",
+	"pause.Holds":     "PauseHolds",
 	"pause.Plan":      "PausePlan",
 	"pause.Window":    "PauseWindow",
 }

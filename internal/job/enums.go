@@ -89,3 +89,11 @@ func (w ParamType) String() string { return paramTypeNames.Text(w) }
 func (w ParamType) MarshalText() ([]byte, error) { return paramTypeNames.Marshal(w) }
 
 func (w *ParamType) UnmarshalText(b []byte) error { return paramTypeNames.Unmarshal(w, b) }
+
+var slashNames = check.Enum[Slash]{Field: "params.slash", Names: []string{"default", "allow", "refuse"}}
+
+func (w Slash) String() string { return slashNames.Text(w) }
+
+func (w Slash) MarshalText() ([]byte, error) { return slashNames.Marshal(w) }
+
+func (w *Slash) UnmarshalText(b []byte) error { return slashNames.Unmarshal(w, b) }

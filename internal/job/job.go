@@ -72,6 +72,8 @@ type Job struct {
 	Uses       map[string]int64 // amounts that each attempt holds, by name: see Resource
 	PauseAfter int              // failures in a row after which the job is paused; 0: never
 
+	ResourceQueue int // due times that may wait for what the job uses; 0 is 10, or no limit with a StartDeadline
+
 	Each      Each     // the items of a run
 	Parallel  Parallel // how many items or members of a run are in progress at once
 	StopAfter int      // failed items or members after which no more start; 0: never
@@ -84,6 +86,11 @@ type Job struct {
 	Notify Notify
 
 	Compat schedule.Compat // by default the cluster's
+
+	// Rules are those that give the job its meaning. The cluster sets them where the rules that a job was written under
+	// differ from the current ones in what it means.
+	Rules  schedule.Rules
+	Former schedule.FormerRules // set by the cluster when the job gets other Rules
 
 	// Legacy makes the options mean what they did before release 1.0.0: see [Job.LegacyChanges]. The cluster sets it
 	// for jobs that were stored then.
@@ -192,6 +199,9 @@ func (j Job) ScheduleSpec(cfg ClusterConfig, created time.Time) schedule.Spec {
 		ExpiresAt: schedule.SpecNanos(j.ExpiresAt),
 		Stored:    !created.IsZero(),
 	}
+	if schedule.DependsOnRules(spec) { // otherwise equal schedules have equal specs
+		spec.Rules, spec.Former = j.Rules, j.Former
+	}
 	if !j.StartsAt.IsZero() {
 		spec.Anchor = spec.StartsAt
 	}
@@ -230,7 +240,8 @@ func (j Job) SameSchedule(other Job) bool {
 		j.Days.Equal(other.Days) &&
 		j.ForDate == other.ForDate &&
 		j.StartsAt.Equal(other.StartsAt) &&
-		j.ExpiresAt.Equal(other.ExpiresAt)
+		j.ExpiresAt.Equal(other.ExpiresAt) &&
+		(schedule.OrCurrent(j.Rules) == schedule.OrCurrent(other.Rules) && j.Former == other.Former || !CountsWorkingDates(j))
 }
 
 // Location returns the time zone of the job's schedule: its Timezone, the zone that the schedule

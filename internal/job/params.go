@@ -28,6 +28,7 @@ type Param struct {
 	Choices []string // the accepted values; nil: any of the type
 	Default *string  // nil: a value is required; "" makes any type optional
 	Secret  bool     // its value is sealed and masked
+	Slash   Slash
 	About   string
 
 	// Position orders the parameters for people, as their author did. Those with the same one go by name.
@@ -221,6 +222,10 @@ func (p Param) checkDeclared(field string) error {
 	if err := types.Check(p.Type); err != nil {
 		return err
 	}
+	slashes := check.Enum[Slash]{Field: field + ".slash", Names: slashNames.Names}
+	if err := slashes.Check(p.Slash); err != nil {
+		return err
+	}
 	for _, choice := range p.Choices {
 		if err := (Param{Type: p.Type}).check(field+".choices", choice); err != nil {
 			return err
@@ -237,6 +242,12 @@ func (p Param) checkDeclared(field string) error {
 		return p.check(field+".default", *p.Default)
 	}
 	return nil
+}
+
+// mayHaveSlash reports whether p accepts a value with a /.
+func (p Param) mayHaveSlash() bool {
+	hasSlash := func(choice string) bool { return strings.Contains(choice, "/") }
+	return p.Type == ParamText && (p.Choices == nil || slices.ContainsFunc(p.Choices, hasSlash))
 }
 
 // path returns where the value of the parameter of that name is found.
@@ -267,9 +278,14 @@ func (j Job) checkParamsInOptions() error {
 
 // warnParams warns of parameters that get another value than they seem to, or none.
 func (j Job) warnParams() (all []string) {
+	if j.Rules != schedule.Rules6 {
+		for _, name := range unsaidSlashes(j) {
+			all = append(all, "params."+name+": it is in the middle of the url's path, so a value with / fails its run; write slash: allow for values such as acme/shop, or else slash: refuse")
+		}
+	}
 	for _, name := range j.Params.Names() {
 		p := j.Params[name]
-		if p.Type == ParamText && p.Choices == nil && option.EndsPath(j.ExecutorConfig, name) &&
+		if p.Type == ParamText && p.Choices == nil && p.Slash != SlashAllow && option.EndsPath(j.ExecutorConfig, name) &&
 			slices.ContainsFunc(j.Triggers, func(t Trigger) bool { return t.Kind != option.TriggerFile }) {
 			all = append(all, "params."+name+": it ends the path of the url, so a caller can choose the route with a value such as 42/delete; give it a type or choices")
 		}

@@ -418,9 +418,39 @@ func TestAChangedResultFailsItsRun(t *testing.T) {
 
 func TestAValueThatEndsAPathIsWarnedOf(t *testing.T) {
 	for url, want := range map[string]int{`http://h/c/{{param "v"}}`: 1, `http://h/c/{{param "v"}}/orders`: 0, `http://h/c?v={{param "v"}}`: 0} {
-		j := Job{Params: Params{"v": {}}, Triggers: []Trigger{{Kind: option.TriggerCall}}, ExecutorConfig: map[string]string{"url": url}}
+		j := Job{Params: Params{"v": {Slash: SlashRefuse}}, Triggers: []Trigger{{Kind: option.TriggerCall}}, ExecutorConfig: map[string]string{"url": url}}
 		if got := j.warnParams(); len(got) != want {
 			t.Errorf("%s: %q", url, got)
+		}
+	}
+}
+
+func TestWhichValuesMayHaveASlashWithinAPath(t *testing.T) {
+	config := map[string]string{"url": `http://h/repos/{{param "v"}}/dispatches`}
+	for name, c := range map[string]struct {
+		param         Param
+		rules         schedule.Rules
+		warns, passes bool
+	}{
+		"by default":               {warns: true},
+		"allowed":                  {param: Param{Slash: SlashAllow}, passes: true},
+		"refused":                  {param: Param{Slash: SlashRefuse}},
+		"a number":                 {param: Param{Type: ParamNumber}},
+		"choices without one":      {param: Param{Choices: []string{"a"}}},
+		"choices with one":         {param: Param{Choices: []string{"a/b"}}, warns: true},
+		"under the rules of 1.0.0": {rules: schedule.Rules6, passes: true},
+		"refused under them":       {param: Param{Slash: SlashRefuse}, rules: schedule.Rules6},
+	} {
+		j := Job{Params: Params{"v": c.param}, Rules: c.rules, Executor: option.ExecutorHTTP, ExecutorConfig: config}
+		fill := func(value string) error {
+			_, err := option.FillAllowing(j.Executor, config, nil, map[string]string{"v": value}, SlashParams(j))
+			return err
+		}
+		if warns, err := j.warnParams() != nil, fill("acme/shop"); warns != c.warns || (err == nil) != c.passes {
+			t.Errorf("%s: warnings %q, error %v", name, j.warnParams(), err)
+		}
+		if fill("../admin") == nil {
+			t.Errorf("%s: a value leads out of its folder", name)
 		}
 	}
 }

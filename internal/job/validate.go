@@ -85,6 +85,7 @@ var jobChecks = []func(Job, ClusterConfig) error{
 	Job.checkBefore,
 	Job.checkAfter,
 	Job.checkCompat,
+	Job.checkRules,
 	Job.checkLegacy,
 }
 
@@ -180,7 +181,12 @@ func (j Job) checkCompat(ClusterConfig) error { return j.Compat.Validate() }
 
 func (j Job) checkTags(ClusterConfig) error { return placement.CheckTags(j.Tags, j.Targets) }
 
-func (j Job) checkUses(ClusterConfig) error { return placement.CheckUses(j.Uses) }
+func (j Job) checkUses(ClusterConfig) error {
+	if j.ResourceQueue != 0 && len(j.Uses) == 0 {
+		return check.Valuef("resource_queue", "%d: requires uses", j.ResourceQueue)
+	}
+	return cmp.Or(placement.CheckUses(j.Uses), check.Count("resource_queue", j.ResourceQueue, maxQueueLimit))
+}
 
 func (j Job) checkOverlap(ClusterConfig) error {
 	if err := cmp.Or(overlapNames.Check(j.Overlap), queueKeepNames.Check(j.QueueKeep)); err != nil {

@@ -197,6 +197,11 @@ func FillSecrets(executor string, config, secrets map[string]string) (map[string
 // Fill is FillSecrets that also replaces references to the given parameters. A value that
 // would lead out of its folder in an address, or to another route, is an Error with code Invalid.
 func Fill(executor string, config, secrets, params map[string]string) (map[string]string, error) {
+	return FillAllowing(executor, config, secrets, params, nil)
+}
+
+// FillAllowing is Fill that lets the values of some parameters have a / anywhere in the path of an address.
+func FillAllowing(executor string, config, secrets, params map[string]string, slashParams []string) (map[string]string, error) {
 	values := func(name string) (string, error) {
 		param, isParam := strings.CutPrefix(name, SealedName(""))
 		if !isParam {
@@ -215,8 +220,8 @@ func Fill(executor string, config, secrets, params map[string]string) (map[strin
 		return nil, check.Fieldf("url", "a parameter puts .. into its path")
 	}
 	for _, name := range slices.Sorted(maps.Keys(params)) {
-		if strings.Contains(params[name], "/") && isInnerSegment(config["url"], name, values) {
-			return nil, check.Fieldf("url", "parameter %s puts / into the middle of its path, which would choose another route", name)
+		if strings.Contains(params[name], "/") && !slices.Contains(slashParams, name) && isInnerSegment(config["url"], name, values) {
+			return nil, check.Fieldf("url", "parameter %s puts / into the middle of its path, which would choose another route; if that is meant, give it slash: allow", name)
 		}
 	}
 	return filled, nil
@@ -228,9 +233,16 @@ func isInnerSegment(address, param string, values Lookup) bool {
 	return strings.Contains(after, "/")
 }
 
+// IsWithinPath reports whether a parameter is in the path of the option url, and another segment follows.
+func IsWithinPath(config map[string]string, param string) bool {
+	return isInnerSegment(config["url"], param, anyValue)
+}
+
+func anyValue(string) (string, error) { return "x", nil }
+
 // EndsPath reports whether a parameter is in the last segment of the option url, where a value may add segments.
 func EndsPath(config map[string]string, param string) bool {
-	after, found := afterInPath(config["url"], param, func(string) (string, error) { return "x", nil })
+	after, found := afterInPath(config["url"], param, anyValue)
 	return found && !strings.Contains(after, "/")
 }
 

@@ -43,6 +43,7 @@ type Pause struct {
 	Scope   string            // with Jobs, a job must match both
 	Members map[string]string // tags; these members start nothing, and no job is paused
 	Missed  Missed
+	Holds   Holds
 
 	ResumedMissed Missed // unless it is the default, replaces Missed for the windows that began by Resumed
 }
@@ -55,6 +56,15 @@ const (
 	MissedAll                   // as MisfireAll
 	MissedOnce                  // as MisfireOnce
 	MissedSkip                  // as MisfireSkip
+)
+
+// Holds says what a pause of jobs holds back.
+type Holds uint8
+
+const (
+	HoldsDefault Holds = iota // HoldsAll
+	HoldsAll                  // due times, bookings, and runs that have not started, chained ones included
+	HoldsDue                  // only due times and bookings, as in release 1.0.0
 )
 
 // CoversJob reports whether the pause applies to a job.
@@ -79,7 +89,7 @@ func (p Pause) Validate(cfg job.ClusterConfig) error { return cmp.Or(p.Problems(
 func (p Pause) Problems(cfg job.ClusterConfig) []error {
 	texts := slices.Concat(p.Jobs, p.Days.Only, p.Days.Except, []string{p.Scope, p.Schedule}, slices.Sorted(maps.Keys(p.Members)), slices.Sorted(maps.Values(p.Members)))
 	return check.Failed([]error{
-		check.Name("pause", p.Name), check.Definition("pause", p.Description, texts), p.checkSpan(), p.checkSchedule(cfg), p.checkCovered(), cmp.Or(missedNames.Check(p.Missed), missedNames.Check(p.ResumedMissed)),
+		check.Name("pause", p.Name), check.Definition("pause", p.Description, texts), p.checkSpan(), p.checkSchedule(cfg), p.checkCovered(), cmp.Or(missedNames.Check(p.Missed), missedNames.Check(p.ResumedMissed), holdsNames.Check(p.Holds)),
 	})
 }
 
@@ -128,6 +138,8 @@ func (p Pause) checkCovered() error {
 		return check.Fieldf("members", "conflicts with jobs and scope; write two pauses")
 	case len(p.Members) > 0 && p.Missed != MissedDefault:
 		return check.Valuef("missed", "%s: has no effect with members: their jobs run elsewhere or wait", p.Missed)
+	case len(p.Members) > 0 && p.Holds != HoldsDefault:
+		return check.Valuef("holds", "%s: has no effect with members: nothing starts on them", p.Holds)
 	case len(p.Jobs) > maxPatterns:
 		return check.Fieldf("jobs", "%d entries: must be at most %d; use patterns such as shop-*, or a scope", len(p.Jobs), maxPatterns)
 	}
@@ -191,3 +203,11 @@ func (w Missed) String() string { return missedNames.Text(w) }
 func (w Missed) MarshalText() ([]byte, error) { return missedNames.Marshal(w) }
 
 func (w *Missed) UnmarshalText(b []byte) error { return missedNames.Unmarshal(w, b) }
+
+var holdsNames = check.Enum[Holds]{Field: "holds", Names: []string{"default", "all", "due"}}
+
+func (w Holds) String() string { return holdsNames.Text(w) }
+
+func (w Holds) MarshalText() ([]byte, error) { return holdsNames.Marshal(w) }
+
+func (w *Holds) UnmarshalText(b []byte) error { return holdsNames.Unmarshal(w, b) }

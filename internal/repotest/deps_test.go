@@ -44,10 +44,10 @@ var mayImport = map[string][]string{
 
 	"proto/orrerypb":         {},
 	"proto":                  {".", "proto/orrerypb"},
-	"store":                  {".", "internal/attention", "internal/gate", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb"},
+	"store":                  {".", "internal/attention", "internal/gate", "internal/job", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb"},
 	"store/logtest":          {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest":        {".", "proto", "proto/orrerypb", "store"},
-	"actors":                 {".", "internal/job", "internal/message", "internal/placement", "proto", "proto/orrerypb", "store"},
+	"actors":                 {".", "internal/job", "internal/message", "internal/placement", "internal/schedule", "proto", "proto/orrerypb", "store"},
 	"actors/envtest":         {"proto/orrerypb", "actors"},
 	"actors/supervisortest":  {".", "proto/orrerypb", "actors"},
 	"scenarios":              {},

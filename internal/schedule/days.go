@@ -15,7 +15,7 @@ import (
 // A day is open if the date that its runs are for is allowed; see [ForDate]. Days are decided before
 // times of day, and form a set: a run that moves to a day with a regular one merges with it.
 //
-// The working days of W are the open days whose date is from Monday to Friday; with Only, all open days.
+// The working days of W are the allowed dates from Monday to Friday; with Only, all allowed dates.
 type Days struct {
 	Only    []string // allows the dates that are in any of these; none: all dates
 	Except  []string // but not those in any of these
@@ -103,6 +103,9 @@ type dayRule struct {
 	shift        int   // from a day to the date that is judged
 	move         int   // 1 to the next open day, -1 to the previous one, or 0
 	first, last  int64 // no day outside these is open; counted from 1970-01-01
+
+	rules  Rules // never 0
+	former FormerRules
 }
 
 // parseDays returns nil if the spec allows every date.
@@ -129,6 +132,7 @@ func parseDays(spec Spec) (*dayRule, error) {
 	r := &dayRule{only: sets[:len(days.Only)], except: sets[len(days.Only):], shift: int(spec.ForDate.Shift())}
 	r.move = [...]int{InsteadNext: 1, InsteadPrevious: -1}[spec.Instead]
 	r.first, r.last = r.bounds()
+	r.rules, r.former = OrCurrent(spec.Rules), spec.Former
 	return r, nil
 }
 
@@ -173,26 +177,26 @@ func (r *dayRule) open(m month) uint64 {
 	return r.allowed(m)
 }
 
-// workdays returns the days of a month whose runs are for a date from Monday to Friday.
-func (r *dayRule) workdays(m month) uint64 {
-	return eachWeek(workdays, (m.weekday()+r.shift+7)%7) & m.all()
-}
-
 // named returns the days of a month that d names, whether or not they are among the open ones.
 func (r *dayRule) named(d *dates, m month, open uint64) (days uint64) {
-	switch {
-	case d.step > 0:
+	if d.step > 0 {
 		from := max(m.first, d.first)
 		for day := from + floorMod(d.first-from, d.step); day < m.first+int64(m.length); day += d.step {
 			days |= 2 << (day - m.first)
 		}
 		return days
-	case !has(d.month, m.number) || !d.hasYear(m.year):
-		return 0
-	case len(r.only) == 0:
-		return d.in(m, open&r.workdays(m))
 	}
-	return d.in(m, open)
+	if d.hasMonth(m) {
+		days = d.in(m, 0)
+	}
+	if !d.hasWorkingDays() {
+		return days
+	}
+	working := r.working(d, m, open)
+	if !d.either {
+		working &= d.byWeekday(m)
+	}
+	return days | working
 }
 
 // due returns the days of a month on which d is due.

@@ -377,10 +377,11 @@ func TestDaysAgreeWithADayByDayModel(t *testing.T) {
 		var open [margin + days + margin]bool
 		work := map[string][]int{} // by month
 		for i := range open {
-			in := func(e modelEntry) bool { return e.has(day(i + []int{0, -1, 1}[forDate])) }
+			date := day(i + []int{0, -1, 1}[forDate])
+			in := func(e modelEntry) bool { return e.has(date) }
 			open[i] = (len(only) == 0 || slices.ContainsFunc(only, in)) && !slices.ContainsFunc(except, in)
-			if month := day(i).Format("2006-01"); open[i] && (len(only) > 0 || day(i+[]int{0, -1, 1}[forDate]).Weekday()%6 != 0) {
-				work[month] = append(work[month], day(i).Day())
+			if month := date.Format("2006-01"); open[i] && (len(only) > 0 || date.Weekday()%6 != 0) {
+				work[month] = append(work[month], date.Day())
 			}
 		}
 		n := rapid.IntRange(1, 31).Draw(t, "n")
@@ -415,7 +416,11 @@ func TestDaysAgreeWithADayByDayModel(t *testing.T) {
 
 		named, due := map[int]bool{}, map[int]bool{}
 		for i := range open {
-			named[i] = field.names(day(i), work[day(i).Format("2006-01")])
+			subject := day(i)
+			if strings.Contains(field.text, "W") { // it selects the date that the run is for
+				subject = day(i + []int{0, -1, 1}[forDate])
+			}
+			named[i] = field.names(subject, work[subject.Format("2006-01")])
 			to, step := i, []int{0, 1, -1}[instead]
 			for moved := 0; named[i] && moved <= 366 && 0 <= to && to < len(open); moved, to = moved+1, to+step {
 				if open[to] {

@@ -181,9 +181,9 @@ func (m month) workdays() uint64 { return eachWeek(workdays, m.weekday()) & m.al
 
 // in returns the days of a month that match the two day fields. work is its working days.
 func (d *dates) in(m month, work uint64) uint64 {
-	byDay := d.day
-	if d.fromLast|d.nearest|d.lastWork|d.nthWork != 0 {
-		byDay |= d.specialDays(m.length, work)
+	byDay := d.day | bits.Reverse64(d.fromLast)>>(63-m.length)
+	if d.hasWorkingDays() {
+		byDay |= d.amongWorking(m.length, work)
 	}
 	if d.either {
 		return (byDay | d.byWeekday(m)) & m.all()
@@ -191,16 +191,26 @@ func (d *dates) in(m month, work uint64) uint64 {
 	return byDay & d.byWeekday(m) & m.all()
 }
 
+func (d *dates) hasMonth(m month) bool { return has(d.month, m.number) && d.hasYear(m.year) }
+
+func (d *dates) hasWorkingDays() bool { return d.nearest|d.lastWork|d.nthWork != 0 }
+
 // eachWeek repeats a set of weekdays over a month that begins on the given one.
 func eachWeek(set uint64, weekday int) uint64 {
 	week := (set>>weekday | set<<(7-weekday)) & 0x7f
 	return (week | week<<7 | week<<14 | week<<21 | week<<28) << 1
 }
 
-// specialDays returns the days for L, L-n, nW, LW, LW-n and W#n in a month with that length and those
-// working days.
-func (d *dates) specialDays(length int, work uint64) uint64 {
-	days := bits.Reverse64(d.fromLast) >> (63 - length)
+// working returns the days for nW, LW, LW-n and W#n in a month with those working days.
+func (d *dates) working(m month, work uint64) (days uint64) {
+	if !d.hasMonth(m) {
+		return 0
+	}
+	return d.amongWorking(m.length, work)
+}
+
+// amongWorking is working for any month of that length.
+func (d *dates) amongWorking(length int, work uint64) (days uint64) {
 	for set := d.nearest; set != 0; set &= set - 1 {
 		if day := bits.TrailingZeros64(set); day <= length {
 			days |= nearest(work, day)

@@ -166,7 +166,8 @@ func (s *Schedule) Excluded(day Date) (e Exclusion, excluded bool) {
 			}
 			return e, true
 		}
-		if has(r.named(&c.dates, m, r.workdays(m)), date) { // W would have chosen it
+		anyDate := dayRule{shift: r.shift, rules: r.rules, former: r.former}
+		if has(anyDate.named(&c.dates, m, m.all()), date) { // W would have chosen it
 			e, excluded = r.exclusion(day), true
 		}
 	}

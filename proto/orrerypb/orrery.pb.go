@@ -83,6 +83,10 @@ type Job struct {
 	Parallel        int64                  `protobuf:"varint,221,opt,name=parallel,proto3" json:"parallel,omitempty"`
 	ParallelPercent bool                   `protobuf:"varint,222,opt,name=parallel_percent,json=parallelPercent,proto3" json:"parallel_percent,omitempty"`
 	StopAfter       int64                  `protobuf:"varint,223,opt,name=stop_after,json=stopAfter,proto3" json:"stop_after,omitempty"`
+	Rules           uint32                 `protobuf:"varint,280,opt,name=rules,proto3" json:"rules,omitempty"`                                // needs that version
+	FormerRules     uint32                 `protobuf:"varint,281,opt,name=former_rules,json=formerRules,proto3" json:"former_rules,omitempty"` // version 8, as are the following
+	FormerUntil     int32                  `protobuf:"varint,282,opt,name=former_until,json=formerUntil,proto3" json:"former_until,omitempty"`
+	ResourceQueue   int64                  `protobuf:"varint,283,opt,name=resource_queue,json=resourceQueue,proto3" json:"resource_queue,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -488,6 +492,34 @@ func (x *Job) GetStopAfter() int64 {
 	return 0
 }
 
+func (x *Job) GetRules() uint32 {
+	if x != nil {
+		return x.Rules
+	}
+	return 0
+}
+
+func (x *Job) GetFormerRules() uint32 {
+	if x != nil {
+		return x.FormerRules
+	}
+	return 0
+}
+
+func (x *Job) GetFormerUntil() int32 {
+	if x != nil {
+		return x.FormerUntil
+	}
+	return 0
+}
+
+func (x *Job) GetResourceQueue() int64 {
+	if x != nil {
+		return x.ResourceQueue
+	}
+	return 0
+}
+
 type Each struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -574,6 +606,7 @@ type Param struct {
 	Secret        bool                   `protobuf:"varint,5,opt,name=secret,proto3" json:"secret,omitempty"`
 	About         string                 `protobuf:"bytes,6,opt,name=about,proto3" json:"about,omitempty"`
 	Position      uint32                 `protobuf:"varint,7,opt,name=position,proto3" json:"position,omitempty"` // means nothing to Apply, which keeps it at every version
+	Slash         uint32                 `protobuf:"varint,280,opt,name=slash,proto3" json:"slash,omitempty"`     // version 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -653,6 +686,13 @@ func (x *Param) GetAbout() string {
 func (x *Param) GetPosition() uint32 {
 	if x != nil {
 		return x.Position
+	}
+	return 0
+}
+
+func (x *Param) GetSlash() uint32 {
+	if x != nil {
+		return x.Slash
 	}
 	return 0
 }
@@ -1537,6 +1577,7 @@ type Pause struct {
 	Scope         string                 `protobuf:"bytes,10,opt,name=scope,proto3" json:"scope,omitempty"`
 	Members       map[string]string      `protobuf:"bytes,11,rep,name=members,proto3" json:"members,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Missed        uint32                 `protobuf:"varint,12,opt,name=missed,proto3" json:"missed,omitempty"`
+	Holds         uint32                 `protobuf:"varint,280,opt,name=holds,proto3" json:"holds,omitempty"` // version 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1651,6 +1692,13 @@ func (x *Pause) GetMembers() map[string]string {
 func (x *Pause) GetMissed() uint32 {
 	if x != nil {
 		return x.Missed
+	}
+	return 0
+}
+
+func (x *Pause) GetHolds() uint32 {
+	if x != nil {
+		return x.Holds
 	}
 	return 0
 }
@@ -5794,6 +5842,7 @@ type Hold struct {
 	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
 	Missed        uint32                 `protobuf:"varint,4,opt,name=missed,proto3" json:"missed,omitempty"`
 	LastExecution uint64                 `protobuf:"varint,5,opt,name=last_execution,json=lastExecution,proto3" json:"last_execution,omitempty"` // set by the state: the last one before it came into force
+	DueOnly       bool                   `protobuf:"varint,280,opt,name=due_only,json=dueOnly,proto3" json:"due_only,omitempty"`                 // version 8: it holds no execution; set by Apply
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5861,6 +5910,13 @@ func (x *Hold) GetLastExecution() uint64 {
 		return x.LastExecution
 	}
 	return 0
+}
+
+func (x *Hold) GetDueOnly() bool {
+	if x != nil {
+		return x.DueOnly
+	}
+	return false
 }
 
 // Release lets an execution pass wait_for, a pause and disabled.
@@ -7248,13 +7304,14 @@ type StateMeta struct {
 	FinishChecks      uint64                 `protobuf:"varint,26,opt,name=finish_checks,json=finishChecks,proto3" json:"finish_checks,omitempty"`                    // version 6: number of jobs that have one
 	Awaiting          uint64                 `protobuf:"varint,27,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                                // version 6: the sum of that of all jobs, as is the following
 	BackfillsWaiting  uint64                 `protobuf:"varint,28,opt,name=backfills_waiting,json=backfillsWaiting,proto3" json:"backfills_waiting,omitempty"`
-	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`        // version 6
-	Held              uint64                 `protobuf:"varint,80,opt,name=held,proto3" json:"held,omitempty"`                                   // version 7: the sum of that of all jobs
-	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"`   // version 7: the release with version 6 created the cluster
-	SharesUsers       bool                   `protobuf:"varint,100,opt,name=shares_users,json=sharesUsers,proto3" json:"shares_users,omitempty"` // version 7: an earlier release created the cluster, so its scopes do not reserve their users
-	Archive           *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                             // version 7; absent: there never was one
-	Cut               *HistoryCut            `protobuf:"bytes,150,opt,name=cut,proto3" json:"cut,omitempty"`                                     // version 7: of all jobs
-	UnownedCut        *HistoryCut            `protobuf:"bytes,151,opt,name=unowned_cut,json=unownedCut,proto3" json:"unowned_cut,omitempty"`     // version 7: of jobs that were deleted or had left the scope, and of earlier versions
+	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`           // version 6
+	Held              uint64                 `protobuf:"varint,80,opt,name=held,proto3" json:"held,omitempty"`                                      // version 7: the sum of that of all jobs
+	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"`      // version 7: the release with version 6 created the cluster
+	SharesUsers       bool                   `protobuf:"varint,100,opt,name=shares_users,json=sharesUsers,proto3" json:"shares_users,omitempty"`    // version 7: an earlier release created the cluster, so its scopes do not reserve their users
+	Archive           *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                                // version 7; absent: there never was one
+	Cut               *HistoryCut            `protobuf:"bytes,150,opt,name=cut,proto3" json:"cut,omitempty"`                                        // version 7: of all jobs
+	UnownedCut        *HistoryCut            `protobuf:"bytes,151,opt,name=unowned_cut,json=unownedCut,proto3" json:"unowned_cut,omitempty"`        // version 7: of jobs that were deleted or had left the scope, and of earlier versions
+	SkippedSeven      bool                   `protobuf:"varint,280,opt,name=skipped_seven,json=skippedSeven,proto3" json:"skipped_seven,omitempty"` // version 8: the state never had version 7
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -7520,6 +7577,13 @@ func (x *StateMeta) GetUnownedCut() *HistoryCut {
 	return nil
 }
 
+func (x *StateMeta) GetSkippedSeven() bool {
+	if x != nil {
+		return x.SkippedSeven
+	}
+	return false
+}
+
 // JobRecord is one version of a job; it never changes.
 type JobRecord struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -7536,6 +7600,8 @@ type JobRecord struct {
 	FormerTriggers  []*FormerTrigger       `protobuf:"bytes,11,rep,name=former_triggers,json=formerTriggers,proto3" json:"former_triggers,omitempty"`              // version 7
 	LegacyKnown     bool                   `protobuf:"varint,95,opt,name=legacy_known,json=legacyKnown,proto3" json:"legacy_known,omitempty"`                      // version 7: job.legacy and legacy_kept are certain; otherwise legacy is inferred from the author
 	LegacyKept      bool                   `protobuf:"varint,96,opt,name=legacy_kept,json=legacyKept,proto3" json:"legacy_kept,omitempty"`                         // version 7: it only enables or disables a legacy job
+	Rules           uint32                 `protobuf:"varint,280,opt,name=rules,proto3" json:"rules,omitempty"`                                                    // version 8: those that it has, unless job.rules names others; 0: they are inferred
+	DatesMoved      bool                   `protobuf:"varint,281,opt,name=dates_moved,json=datesMoved,proto3" json:"dates_moved,omitempty"`                        // never stored: 1.0.0 wrote it, and 1.1.0 has changed how its W counts
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -7657,6 +7723,20 @@ func (x *JobRecord) GetLegacyKnown() bool {
 func (x *JobRecord) GetLegacyKept() bool {
 	if x != nil {
 		return x.LegacyKept
+	}
+	return false
+}
+
+func (x *JobRecord) GetRules() uint32 {
+	if x != nil {
+		return x.Rules
+	}
+	return 0
+}
+
+func (x *JobRecord) GetDatesMoved() bool {
+	if x != nil {
+		return x.DatesMoved
 	}
 	return false
 }
@@ -11268,6 +11348,7 @@ type NamedRecord struct {
 	Revision      uint64                 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`                                  // that it began
 	ReservesUsers bool                   `protobuf:"varint,100,opt,name=reserves_users,json=reservesUsers,proto3" json:"reserves_users,omitempty"` // version 7, of a scope: jobs outside the defined scopes never run as its users
 	Addresses     []string               `protobuf:"bytes,120,rep,name=addresses,proto3" json:"addresses,omitempty"`                               // version 7, of a scope: the entries of its roles with "@" and no prefix that match no group
+	Rules         uint32                 `protobuf:"varint,280,opt,name=rules,proto3" json:"rules,omitempty"`                                      // version 8: those that it was written under
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11349,6 +11430,13 @@ func (x *NamedRecord) GetAddresses() []string {
 		return x.Addresses
 	}
 	return nil
+}
+
+func (x *NamedRecord) GetRules() uint32 {
+	if x != nil {
+		return x.Rules
+	}
+	return 0
 }
 
 // Catalog holds named definitions, with everything that is needed to interpret them.
@@ -13285,8 +13373,9 @@ type RunAttempt struct {
 	Cluster        string            `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`                         // id of the cluster, to distinguish its attempts from those of others; "": sent by an older leader
 	Date           int32             `protobuf:"varint,21,opt,name=date,proto3" json:"date,omitempty"`                              // that the run is for
 	Params         *Values           `protobuf:"bytes,27,opt,name=params,proto3" json:"params,omitempty"`
-	Confinement    *Confinement      `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"` // by the current definition of its scope; absent: none
-	Legacy         bool              `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"`          // of the job: see orrery.Job.Legacy
+	Confinement    *Confinement      `protobuf:"bytes,60,opt,name=confinement,proto3" json:"confinement,omitempty"`                     // by the current definition of its scope; absent: none
+	Legacy         bool              `protobuf:"varint,95,opt,name=legacy,proto3" json:"legacy,omitempty"`                              // of the job: see orrery.Job.Legacy
+	SlashParams    []string          `protobuf:"bytes,280,rep,name=slash_params,json=slashParams,proto3" json:"slash_params,omitempty"` // the parameters whose values may have a / anywhere in the path of a URL
 	HandOver       *HandOver         `protobuf:"bytes,90,opt,name=hand_over,json=handOver,proto3" json:"hand_over,omitempty"`
 	ArchivesOutput bool              `protobuf:"varint,190,opt,name=archives_output,json=archivesOutput,proto3" json:"archives_output,omitempty"` // the cluster has an archive, and the job keeps history
 	Index          uint32            `protobuf:"varint,220,opt,name=index,proto3" json:"index,omitempty"`                                         // of its item or member, from 0
@@ -13492,6 +13581,13 @@ func (x *RunAttempt) GetLegacy() bool {
 		return x.Legacy
 	}
 	return false
+}
+
+func (x *RunAttempt) GetSlashParams() []string {
+	if x != nil {
+		return x.SlashParams
+	}
+	return nil
 }
 
 func (x *RunAttempt) GetHandOver() *HandOver {
@@ -21121,7 +21217,7 @@ var File_orrery_proto protoreflect.FileDescriptor
 
 const file_orrery_proto_rawDesc = "" +
 	"\n" +
-	"\forrery.proto\x12\torrery.v1\"\x96\x12\n" +
+	"\forrery.proto\x12\torrery.v1\"\x9d\x13\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12 \n" +
@@ -21187,7 +21283,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\bparallel\x18\xdd\x01 \x01(\x03R\bparallel\x12*\n" +
 	"\x10parallel_percent\x18\xde\x01 \x01(\bR\x0fparallelPercent\x12\x1e\n" +
 	"\n" +
-	"stop_after\x18\xdf\x01 \x01(\x03R\tstopAfter\x1a7\n" +
+	"stop_after\x18\xdf\x01 \x01(\x03R\tstopAfter\x12\x15\n" +
+	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12\"\n" +
+	"\fformer_rules\x18\x99\x02 \x01(\rR\vformerRules\x12\"\n" +
+	"\fformer_until\x18\x9a\x02 \x01(\x05R\vformerUntil\x12&\n" +
+	"\x0eresource_queue\x18\x9b\x02 \x01(\x03R\rresourceQueue\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
@@ -21217,7 +21317,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06params\x18\x05 \x03(\v2\x1b.orrery.v1.Each.ParamsEntryR\x06params\x1aK\n" +
 	"\vParamsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
-	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\"\xbe\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\"\xd5\x01\n" +
 	"\x05Param\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\rR\x04type\x12\x18\n" +
 	"\achoices\x18\x02 \x03(\tR\achoices\x12\x1d\n" +
@@ -21225,7 +21325,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x16\n" +
 	"\x06secret\x18\x05 \x01(\bR\x06secret\x12\x14\n" +
 	"\x05about\x18\x06 \x01(\tR\x05about\x12\x1a\n" +
-	"\bposition\x18\a \x01(\rR\bpositionB\n" +
+	"\bposition\x18\a \x01(\rR\bposition\x12\x15\n" +
+	"\x05slash\x18\x98\x02 \x01(\rR\x05slashB\n" +
 	"\n" +
 	"\b_default\"\x9a\x01\n" +
 	"\n" +
@@ -21319,7 +21420,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05Grant\x12\x14\n" +
 	"\x05scope\x18\x01 \x01(\tR\x05scope\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\rR\x04role\x12\x14\n" +
-	"\x05group\x18\x03 \x01(\tR\x05group\"\xac\x03\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\"\xc3\x03\n" +
 	"\x05Pause\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x15\n" +
 	"\x06for_ns\x18\x02 \x01(\x03R\x05forNs\x12\x1a\n" +
@@ -21334,7 +21435,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18\n" +
 	" \x01(\tR\x05scope\x127\n" +
 	"\amembers\x18\v \x03(\v2\x1d.orrery.v1.Pause.MembersEntryR\amembers\x12\x16\n" +
-	"\x06missed\x18\f \x01(\rR\x06missed\x1a:\n" +
+	"\x06missed\x18\f \x01(\rR\x06missed\x12\x15\n" +
+	"\x05holds\x18\x98\x02 \x01(\rR\x05holds\x1a:\n" +
 	"\fMembersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa1\x04\n" +
@@ -21674,13 +21776,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0facknowledgement\x18\x10 \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12\x1c\n" +
 	"\trepairing\x18\x11 \x01(\x04R\trepairing\".\n" +
 	"\x05Holds\x12%\n" +
-	"\x05holds\x18\x01 \x03(\v2\x0f.orrery.v1.HoldR\x05holds\"\x85\x01\n" +
+	"\x05holds\x18\x01 \x03(\v2\x0f.orrery.v1.HoldR\x05holds\"\xa1\x01\n" +
 	"\x04Hold\x12\x14\n" +
 	"\x05pause\x18\x01 \x01(\tR\x05pause\x12\x12\n" +
 	"\x04jobs\x18\x02 \x03(\tR\x04jobs\x12\x14\n" +
 	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x16\n" +
 	"\x06missed\x18\x04 \x01(\rR\x06missed\x12%\n" +
-	"\x0elast_execution\x18\x05 \x01(\x04R\rlastExecution\"'\n" +
+	"\x0elast_execution\x18\x05 \x01(\x04R\rlastExecution\x12\x1a\n" +
+	"\bdue_only\x18\x98\x02 \x01(\bR\adueOnly\"'\n" +
 	"\aRelease\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\"Z\n" +
 	"\x06Cancel\x12\x1c\n" +
@@ -21784,7 +21887,7 @@ const file_orrery_proto_rawDesc = "" +
 	"loginsLeft\x12\x14\n" +
 	"\x05stale\x18P \x01(\bR\x05stale\x12\x15\n" +
 	"\x05scope\x18\x8c\x01 \x01(\tR\x05scope\x12\x13\n" +
-	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\"\x9d\t\n" +
+	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\"\xc3\t\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -21825,7 +21928,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\aarchive\x18\xaa\x01 \x01(\v2\x17.orrery.v1.ArchiveStateR\aarchive\x12(\n" +
 	"\x03cut\x18\x96\x01 \x01(\v2\x15.orrery.v1.HistoryCutR\x03cut\x127\n" +
 	"\vunowned_cut\x18\x97\x01 \x01(\v2\x15.orrery.v1.HistoryCutR\n" +
-	"unownedCut\"\xbb\x03\n" +
+	"unownedCut\x12$\n" +
+	"\rskipped_seven\x18\x98\x02 \x01(\bR\fskippedSeven\"\xf4\x03\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -21843,7 +21947,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fformer_triggers\x18\v \x03(\v2\x18.orrery.v1.FormerTriggerR\x0eformerTriggers\x12!\n" +
 	"\flegacy_known\x18_ \x01(\bR\vlegacyKnown\x12\x1f\n" +
 	"\vlegacy_kept\x18` \x01(\bR\n" +
-	"legacyKept\"\xf4\x11\n" +
+	"legacyKept\x12\x15\n" +
+	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
+	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
+	"datesMoved\"\xf4\x11\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -22257,7 +22364,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04Body\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\bR\x06sealed\x12#\n" +
-	"\rdropped_bytes\x18\x03 \x01(\x04R\fdroppedBytes\"\xfa\x01\n" +
+	"\rdropped_bytes\x18\x03 \x01(\x04R\fdroppedBytes\"\x91\x02\n" +
 	"\vNamedRecord\x12&\n" +
 	"\x05named\x18\x01 \x01(\v2\x10.orrery.v1.NamedR\x05named\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x1d\n" +
@@ -22266,7 +22373,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06author\x18\x04 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x1a\n" +
 	"\brevision\x18\x05 \x01(\x04R\brevision\x12%\n" +
 	"\x0ereserves_users\x18d \x01(\bR\rreservesUsers\x12\x1c\n" +
-	"\taddresses\x18x \x03(\tR\taddresses\"\xa4\x01\n" +
+	"\taddresses\x18x \x03(\tR\taddresses\x12\x15\n" +
+	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\"\xa4\x01\n" +
 	"\aCatalog\x120\n" +
 	"\arecords\x18\x01 \x03(\v2\x16.orrery.v1.NamedRecordR\arecords\x120\n" +
 	"\x06config\x18\x02 \x01(\v2\x18.orrery.v1.ClusterConfigR\x06config\x12\x1a\n" +
@@ -22456,7 +22564,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x17\n" +
 	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xed\t\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\x91\n" +
+	"\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -22486,7 +22595,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04date\x18\x15 \x01(\x05R\x04date\x12)\n" +
 	"\x06params\x18\x1b \x01(\v2\x11.orrery.v1.ValuesR\x06params\x128\n" +
 	"\vconfinement\x18< \x01(\v2\x16.orrery.v1.ConfinementR\vconfinement\x12\x16\n" +
-	"\x06legacy\x18_ \x01(\bR\x06legacy\x120\n" +
+	"\x06legacy\x18_ \x01(\bR\x06legacy\x12\"\n" +
+	"\fslash_params\x18\x98\x02 \x03(\tR\vslashParams\x120\n" +
 	"\thand_over\x18Z \x01(\v2\x13.orrery.v1.HandOverR\bhandOver\x12(\n" +
 	"\x0farchives_output\x18\xbe\x01 \x01(\bR\x0earchivesOutput\x12\x15\n" +
 	"\x05index\x18\xdc\x01 \x01(\rR\x05index\x12\x15\n" +

@@ -39,6 +39,7 @@ func (l *ledger) jobOf(w *orrerypb.Job) scenario.Job {
 		StartDeadline: time.Duration(w.GetStartDeadlineNs()), Deadline: time.Duration(w.GetDeadlineNs()),
 
 		History: int(w.GetHistory()), Retries: int(retry.GetMax()), PauseAfter: int(w.GetPauseAfter()),
+		ResourceQueue: int(w.GetResourceQueue()), Rules: cmp.Or(int(w.GetRules()), l.version),
 		RetryOn:    word(retry.GetNode(), "", scenario.RetryOnSame, scenario.RetryOnDifferent),
 		RetryAfter: word(retry.GetOn(), "", scenario.RetryAfterFailure, scenario.RetryAfterLoss),
 		Backoff: scenario.Backoff{
@@ -111,6 +112,10 @@ func (l *ledger) definitionOf(w *orrerypb.Named) scenario.Definition {
 		From: l.time(p.GetFromNs()), Until: l.time(p.GetUntilNs()), Cron: p.GetSchedule(), For: time.Duration(p.GetForNs()), Zone: p.GetTimezone(), Days: daysOf(p.GetDays()),
 		Jobs: p.GetJobs(), Scope: p.GetScope(), Members: placesOf(p.GetMembers()),
 		Missed: word(p.GetMissed(), "", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip),
+		Holds:  word(p.GetHolds(), "", scenario.HoldsAll, scenario.HoldsDue),
+	}
+	if p != nil && l.version < versionHolds {
+		d.Holds = scenario.HoldsDue
 	}
 	if scope := w.GetTeam(); scope != nil {
 		d.Members, d.RunAs = placesOf(scope.GetMembers()), scope.GetRunAs()

@@ -20,6 +20,7 @@ type ledger struct {
 	backfills map[uint64]*reference.Backfill
 	versions  map[*reference.Version]uint64
 	requests  map[string]bool // that were accepted
+	version   int             // of the state, whose rules a definition gets
 }
 
 // epoch is how much earlier the times of the reference begin than those of a history, so that no due time is 0.
@@ -27,6 +28,9 @@ const epoch = time.Nanosecond
 
 // versionReservedUsers is the first version of the state whose new clusters reserve the users of scopes.
 const versionReservedUsers = 7
+
+// versionHolds is the first version of the state whose pauses hold runs.
+const versionHolds = 7
 
 func newLedger(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) *ledger {
 	c := reference.Cluster{Start: h.Start.Add(-epoch), End: h.End, Zone: s.Zone, LoadZone: zone, Settings: s.Cluster}
@@ -57,7 +61,9 @@ func memberOf(m promise.Member) *reference.Member {
 func (l *ledger) define(c *orrerypb.Command, a *orrerypb.Answer) (err error) {
 	switch body := c.GetBody().(type) {
 	case *orrerypb.Command_PutJob:
-		l.jobs[a.GetUid()], err = l.ref.Put(l.jobOf(body.PutJob.GetJob()))
+		w := body.PutJob.GetJob()
+		former := reference.FormerRules{Rules: int(w.GetFormerRules()), Until: dateOf(w.GetFormerUntil())}
+		l.jobs[a.GetUid()], err = l.ref.PutKeeping(l.jobOf(w), former)
 	case *orrerypb.Command_SetEnabled:
 		if job := l.jobs[a.GetUid()]; a.GetChanged() {
 			l.ref.Enable(job, body.SetEnabled.GetEnabled())
@@ -66,6 +72,7 @@ func (l *ledger) define(c *orrerypb.Command, a *orrerypb.Answer) (err error) {
 		l.ref.Delete(l.jobs[a.GetUid()])
 	case *orrerypb.Command_RaiseVersion:
 		l.ref.Upgraded = l.ref.Upgraded || a.GetChanged() && body.RaiseVersion.GetVersion() < versionReservedUsers
+		l.version = max(l.version, int(body.RaiseVersion.GetVersion()))
 	case *orrerypb.Command_SetPaused:
 		if !body.SetPaused.GetWrites() {
 			l.ref.Pause(body.SetPaused.GetPaused())

@@ -11,7 +11,7 @@ import (
 )
 
 // version is the version of the state whose rules the reference has.
-const version = 7
+const version = 8
 
 // recall is the state of a judge that only tells the reference what happened: until the state has the latest version,
 // and from a step of the cluster's time until the cluster is steady.

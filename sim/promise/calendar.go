@@ -101,7 +101,7 @@ func (w *calendarWalk) read(v *version) {
 func (l *ledger) oracleOf(v *version) (*oracle, error) {
 	key := oracleKey{schedule: v.def.Schedule, zone: cmp.Or(v.def.Timezone, v.config.Zone), dst: v.def.DST, from: unixNanos(v.def.StartsAt), until: unixNanos(v.def.ExpiresAt)}
 	if !v.def.Days.IsZero() || v.def.ForDate != orrery.ForSame {
-		key.days, key.calendars = fmt.Sprint(v.def.Days, v.def.ForDate), v.calendars
+		key.days, key.calendars = fmt.Sprint(v.def.Days, v.def.ForDate, v.def.Rules, v.def.Former), v.calendars
 	}
 	if strings.Contains(key.schedule, "~") {
 		key.drawn = hashSourceOf(v.def, v.config)

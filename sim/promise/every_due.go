@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -448,7 +449,7 @@ func (t *checker) checkSkip(x *execution) {
 		case orrery.ReasonPaused:
 			allowed = x.cause == orrery.CauseChain && len(t.ledger().catalogs) > 1
 		case orrery.ReasonPiledUp:
-			allowed = x.missed.happened() && (x.cause == orrery.CauseScheduled && x.others >= 10 || x.cause == orrery.CauseChain && x.others >= 100)
+			allowed = x.missed.happened() && (x.cause == orrery.CauseScheduled && x.others >= cmp.Or(v.def.ResourceQueue, 10) || x.cause == orrery.CauseChain && x.others >= 100)
 		case orrery.ReasonUnplaced:
 			allowed = mayGiveUp(x)
 		case orrery.ReasonStartDeadline:

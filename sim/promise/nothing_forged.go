@@ -143,7 +143,11 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 	switch b := r.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
 		put := command.GetPutJob()
-		return put != nil && put.GetCheckVersion() == b.PutJob.GetCheckVersion() && proto.Equal(put.GetJob(), b.PutJob.GetJob())
+		sent := proto.CloneOf(b.PutJob.GetJob())
+		if sent.GetForDate() != 0 { // the leader adds the months that stay under the former rules
+			sent.FormerRules, sent.FormerUntil = put.GetJob().GetFormerRules(), put.GetJob().GetFormerUntil()
+		}
+		return put != nil && put.GetCheckVersion() == b.PutJob.GetCheckVersion() && proto.Equal(put.GetJob(), sent)
 	case *orrerypb.Request_DeleteJob:
 		gone := command.GetDeleteJob()
 		return gone != nil && gone.GetName() == b.DeleteJob.GetName() && gone.GetCheckVersion() == b.DeleteJob.GetCheckVersion()

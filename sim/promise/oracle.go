@@ -246,16 +246,27 @@ func dateOf(number int64) date {
 type fields struct {
 	second, minute, hour, month, year []bool // by value
 	day, weekday                      []func(date) bool
+	working                           []func(workingMonth) bool // the items of day with W
+	days                              days
 	either                            bool // day or weekday is enough
 	interval                          bool // it follows elapsed time when clocks change
 }
 
+func (f *fields) hasMonth(d date) bool {
+	return f.month[d.month] && (f.year == nil || d.year >= 1970 && d.year <= 2199 && f.year[d.year])
+}
+
+func (f *fields) isWorking(c workingMonth) bool {
+	return f.hasMonth(c.date) && slices.ContainsFunc(f.working, func(matches func(workingMonth) bool) bool { return matches(c) })
+}
+
 func (f *fields) onDate(d date) bool {
-	if !f.month[d.month] || f.year != nil && (d.year < 1970 || d.year > 2199 || !f.year[d.year]) {
+	working := f.working != nil && slices.ContainsFunc(f.days.counts(d), f.isWorking)
+	if !f.hasMonth(d) && !working {
 		return false
 	}
 	is := func(matches func(date) bool) bool { return matches(d) }
-	day, weekday := slices.ContainsFunc(f.day, is), slices.ContainsFunc(f.weekday, is)
+	day, weekday := working || slices.ContainsFunc(f.day, is), slices.ContainsFunc(f.weekday, is)
 	if f.either {
 		return day || weekday
 	}

@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,9 @@ import (
 const (
 	maxMoved = 366     // how many days a due time moves at most
 	unixDate = 719_163 // 1970-01-01
+
+	rulesByDays  = 6 // W counts the days on which runs start, from Monday to Friday
+	rulesByDates = 8 // W counts the dates that they are for, in the month of those
 )
 
 // days says on which local days a schedule may be due. It reads the text of each entry for each day.
@@ -18,6 +22,9 @@ type days struct {
 	only, except []string // entries of calendars
 	shift        int64    // from a local day to the date that its runs are for
 	instead      int64    // the direction in which a closed day moves; 0: it is dropped
+
+	rules  orrery.Rules
+	former orrery.FormerRules
 }
 
 // daysOf returns the days of a job. calendars may be nil.
@@ -36,6 +43,7 @@ func daysOf(def orrery.Job, c *calendars) days {
 		only: entries(def.Days.Only), except: entries(def.Days.Except),
 		shift:   map[orrery.ForDate]int64{orrery.ForPrevious: -1, orrery.ForNext: 1}[def.ForDate],
 		instead: map[orrery.Instead]int64{orrery.InsteadPrevious: -1, orrery.InsteadNext: 1}[def.Days.Instead],
+		rules:   cmp.Or(def.Rules, rulesByDates), former: def.Former,
 	}
 }
 
@@ -58,19 +66,48 @@ func (s days) runs(day int64, scheduled func(date) bool) bool {
 	return true
 }
 
-// workdays lists the working days in the month of d.
-func (s days) workdays(d date) (all []int) {
-	shift := s.shift // with days, they are those of the dates that the runs are for
+// workingMonth is a day with the working days of its month, among which W looks for it.
+type workingMonth struct {
+	date
+	workdays []int
+}
+
+// counts returns what W counts for the runs of a local day: their date or, under earlier rules, the day itself.
+func (s days) counts(d date) (all []workingMonth) {
+	shift := s.shift
 	if s.only == nil && s.except == nil {
 		shift = 0
 	}
-	for day := 1; day <= d.length; day++ {
-		other := dateOf(d.number + int64(day-d.day))
-		if (s.only != nil || dateOf(other.number+shift).weekday%6 != 0) && s.open(other.number) {
-			all = append(all, day)
-		}
+	if subject := dateOf(d.number + shift); s.rulesOn(subject) >= rulesByDates {
+		all = append(all, s.count(subject, -shift, 0))
+	}
+	switch rules := s.rulesOn(d); {
+	case rules <= rulesByDays:
+		all = append(all, s.count(d, 0, 0))
+	case rules < rulesByDates:
+		all = append(all, s.count(d, 0, shift))
 	}
 	return all
+}
+
+// count lists the working days in the month of d. The offsets lead from each day to the local day that must be open, and to
+// the one that must be from Monday to Friday.
+func (s days) count(d date, toOpen, toWeekday int64) workingMonth {
+	c := workingMonth{date: d}
+	for day := 1; day <= d.length; day++ {
+		number := d.number + int64(day-d.day)
+		if (s.only != nil || dateOf(number+toWeekday).weekday%6 != 0) && s.open(number+toOpen) {
+			c.workdays = append(c.workdays, day)
+		}
+	}
+	return c
+}
+
+func (s days) rulesOn(d date) orrery.Rules {
+	if orrery.Date(unixDate+d.number) < s.former.Until {
+		return s.former.Rules
+	}
+	return s.rules
 }
 
 // in reports whether an entry of a calendar has the date: 2027-05-06, 12-24..01-01, SAT,SUN or 11-THU#4, with a label or without.

@@ -20,7 +20,7 @@ func readFields(texts []string, job hashSource, days days) (*fields, error) {
 		return nil, fmt.Errorf("%d fields, want 5, 6 or 7", len(texts))
 	}
 	f := &fields{}
-	r := fieldReader{job: job, days: days}
+	r := fieldReader{job: job}
 	f.second = r.values(texts[0], field60("second"))
 	f.minute = r.values(texts[1], field60("minute"))
 	f.hour = r.values(texts[2], fieldKind{name: "hour", high: 23, last: 23, drawn: 23})
@@ -29,6 +29,7 @@ func readFields(texts []string, job hashSource, days days) (*fields, error) {
 	r.stars = 0
 	day := fieldKind{name: "day-of-month", low: 1, high: 31, last: 31, drawn: 28}
 	f.day = r.dates(texts[3], day, dayOf, r.specialDay)
+	f.working, f.days = r.working, days
 	f.weekday = r.dates(texts[5], weekdayField, weekdayOf, r.specialWeekday)
 	f.either = r.stars == 0
 	if crontab && (texts[3][0] == '*' || texts[5][0] == '*') {
@@ -59,9 +60,9 @@ func field60(name string) fieldKind { return fieldKind{name: name, high: 59, las
 // fieldReader parses the fields of one schedule. It keeps the first error.
 type fieldReader struct {
 	job      hashSource
-	days     days
-	elapsing bool // a field has *, a range or a step
-	stars    int  // number of fields with an unrestricted *
+	working  []func(workingMonth) bool // the items with W
+	elapsing bool                      // a field has *, a range or a step
+	stars    int                       // number of fields with an unrestricted *
 	err      error
 }
 
@@ -199,30 +200,30 @@ func (r *fieldReader) specialDay(item string) func(date) bool {
 		return func(d date) bool { return d.day == d.length }
 	case strings.HasPrefix(item, "LW"):
 		before := r.value(cmp.Or(strings.TrimPrefix(item[2:], "-"), "0"), fieldKind{name: "working days before the last", high: 30})
-		return r.workday(func(all []int, i int) bool { return i == len(all)-1-before })
+		return r.workday(func(c workingMonth, i int) bool { return i == len(c.workdays)-1-before })
 	case strings.HasPrefix(item, "W#"):
 		nth := r.value(item[2:], fieldKind{name: "count of working days", low: 1, high: 31})
-		return r.workday(func(_ []int, i int) bool { return i == nth-1 })
+		return r.workday(func(_ workingMonth, i int) bool { return i == nth-1 })
 	case strings.HasPrefix(item, "L-"):
 		before := r.value(item[2:], fieldKind{name: "days before the last", high: 30})
 		return func(d date) bool { return d.day == d.length-before }
 	case strings.HasSuffix(item, "W"):
 		day := r.value(strings.TrimSuffix(item, "W"), fieldKind{name: "day-of-month", low: 1, high: 31})
-		nearest := r.workday(func(all []int, i int) bool {
-			return all[i] == slices.MinFunc(all, func(a, b int) int { return max(a-day, day-a) - max(b-day, day-b) })
+		return r.workday(func(c workingMonth, _ int) bool {
+			return day <= c.length && c.day == slices.MinFunc(c.workdays, func(a, b int) int { return max(a-day, day-a) - max(b-day, day-b) })
 		})
-		return func(d date) bool { return day <= d.length && nearest(d) }
 	}
 	return nil
 }
 
-// workday matches a working day by its position among all of its month.
-func (r *fieldReader) workday(is func(all []int, i int) bool) func(date) bool {
-	return func(d date) bool {
-		all := r.days.workdays(d)
-		i := slices.Index(all, d.day)
-		return i >= 0 && is(all, i)
-	}
+// workday adds an item that matches a working day by its position among all of its month. That may be another month than
+// the local day's, so the item is kept apart, and what workday returns matches no day.
+func (r *fieldReader) workday(is func(c workingMonth, i int) bool) func(date) bool {
+	r.working = append(r.working, func(c workingMonth) bool {
+		i := slices.Index(c.workdays, c.day)
+		return i >= 0 && is(c, i)
+	})
+	return func(date) bool { return false }
 }
 
 // specialWeekday parses 5L and MON#2. It returns nil for anything else.

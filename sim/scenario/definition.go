@@ -32,6 +32,7 @@ type Definition struct {
 	Members []Place // tags, without numbers
 
 	Missed Misfire // "": the policy of each job
+	Holds  Holds   // "": all
 
 	Line int
 }
@@ -162,6 +163,17 @@ func days[T any](at func(*T) *Days) option[T] {
 	}
 }
 
+// Holds is what a pause holds back.
+type Holds string
+
+// The values of Holds.
+const (
+	HoldsAll Holds = "all"
+	HoldsDue Holds = "due" // due times and bookings, but no runs
+)
+
+var holdsWords = vocabulary[Holds]{kind: "kind of hold", words: []Holds{HoldsAll, HoldsDue}}
+
 var pauseOptions = []option[Definition]{
 	scalar("from", func(d *Definition) *time.Duration { return &d.From }, (*line).moment, formatDuration),
 	duration("until", func(d *Definition) *time.Duration { return &d.Until }),
@@ -173,6 +185,7 @@ var pauseOptions = []option[Definition]{
 	plain("scope", "a scope", func(d *Definition) *string { return &d.Scope }),
 	places("members", (*line).tagPair, func(d *Definition) *[]Place { return &d.Members }),
 	choice("missed", misfires, func(d *Definition) *Misfire { return &d.Missed }),
+	choice("holds", holdsWords, func(d *Definition) *Holds { return &d.Holds }),
 }
 
 var scopeOptions = []option[Definition]{

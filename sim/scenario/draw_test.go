@@ -130,6 +130,7 @@ func drawJob(t *rapid.T) Job {
 		FinishBy: rapid.SampledFrom([]string{"", "07:00"}).Draw(t, "finish by"),
 		Params:   []Param{{Name: "from"}, {Name: "n", Default: "1", From: "import.rows"}}[:count("params")%3], Results: drawEntries(t, 0),
 		Uses: drawPairs(t), PauseAfter: count("pause after"), Watches: drawText(t, "/in/*.csv"), Listens: drawText(t, "orders"),
+		ResourceQueue: count("resource queue"), Rules: count("rules"),
 		Settles: drawOptional(t), Broker: drawText(t, "typo:9092"),
 		Each:     rapid.SampledFrom([]Each{{}, {Shards: 3}, {Name: "in", Items: []string{"a", "b c"}}, {Name: "id", From: "import.ids"}}).Draw(t, "each"),
 		Parallel: rapid.SampledFrom([]Parallel{{}, {N: 2}, {N: 25, Percent: true}}).Draw(t, "parallel"), StopAfter: count("stop after"),
@@ -195,6 +196,7 @@ func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
 	maybe := func(text string) string { return drawText(t, text) }
 	d.From, d.Until, d.Cron, d.For, d.Zone = drawOptional(t), drawOptional(t), maybe("0 1 * * SUN"), drawOptional(t), maybe("UTC")
 	d.Days, d.Jobs, d.Scope, d.Missed = drawDays(t), drawEntries(t, 0), maybe("shop"), drawMaybe(t, misfires)
+	d.Holds = drawMaybe(t, holdsWords)
 	if rapid.Bool().Draw(t, "of members") {
 		d.Members = []Place{{Key: "role", Value: "db"}, {Key: "disk", Value: "ssd"}}
 	}

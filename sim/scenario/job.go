@@ -69,6 +69,8 @@ type Job struct {
 	FinishBy      string // a time of day; not validated here
 	Params        []Param
 	Uses          []Pair // amounts of resources
+	ResourceQueue int
+	Rules         int // 0: the current ones
 	PauseAfter    int
 	Watches       string        // a pattern of files; not validated here
 	Listens       string        // a topic

@@ -246,6 +246,8 @@ var jobOptions = []option[Job]{
 	plain("finish-by", "a time of day (such as 07:00)", func(j *Job) *string { return &j.FinishBy }),
 	several("params", func(j *Job) *[]Param { return &j.Params }, readParams, showParams),
 	pairs("uses", parseAmount, func(j *Job) *[]Pair { return &j.Uses }),
+	number("resource-queue", "a number of due times", func(j *Job) *int { return &j.ResourceQueue }),
+	number("rules", "the number of a release's rules", func(j *Job) *int { return &j.Rules }),
 	number("pause-after", "a number of failures", func(j *Job) *int { return &j.PauseAfter }),
 	plain("watches", "a pattern (such as /in/*.csv)", func(j *Job) *string { return &j.Watches }),
 	plain("listens", "a topic", func(j *Job) *string { return &j.Listens }),

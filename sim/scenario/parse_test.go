@@ -91,6 +91,8 @@ func TestParseJobOptions(t *testing.T) {
 		"parallel 8":                     {Parallel: Parallel{N: 8}},
 		"stop-after 3":                   {StopAfter: 3},
 		"lists ids 0..5 malformed 1%":    {Lists: List{Name: "ids", Most: 5, Malformed: 10_000}},
+		"resource-queue 3":               {ResourceQueue: 3},
+		"rules 6":                        {Rules: 6},
 		"pause-after 3":                  {PauseAfter: 3},
 		"watches /in/*.csv":              {Watches: "/in/*.csv"},
 		"settle 1m":                      {Settles: time.Minute},

@@ -23,7 +23,7 @@ const Settle = 2 * time.Second
 
 // NeedsUpgrade reports whether j has an option that previous releases do not support, other than compat.
 func (j Job) NeedsUpgrade() bool {
-	return j.ForDate != "" || j.FinishBy != "" || j.PauseAfter > 0 || j.HasTriggers() || j.Elsewhere ||
+	return j.ForDate != "" || j.FinishBy != "" || j.PauseAfter > 0 || j.Rules > 0 || j.HasTriggers() || j.Elsewhere ||
 		j.Each.Given() || j.Parallel.N > 0 || j.StopAfter > 0 || j.Lists.Name != "" ||
 		len(j.Days.Only)+len(j.Days.Except)+len(j.WaitsFor)+len(j.Params)+len(j.Results)+len(j.Uses) > 0
 }

@@ -15,6 +15,7 @@ import (
 var (
 	insteadWords = map[scenario.Shift]orrery.Instead{scenario.Previous: orrery.InsteadPrevious, scenario.Next: orrery.InsteadNext}
 	forDateWords = map[scenario.Shift]orrery.ForDate{scenario.Previous: orrery.ForPrevious, scenario.Next: orrery.ForNext}
+	holdsWords   = map[scenario.Holds]orrery.PauseHolds{scenario.HoldsAll: orrery.HoldsAll, scenario.HoldsDue: orrery.HoldsDue}
 	missedWords  = map[scenario.Misfire]orrery.Missed{scenario.MisfireSkip: orrery.MissedSkip, scenario.MisfireOnce: orrery.MissedOnce, scenario.MisfireAll: orrery.MissedAll}
 )
 
@@ -37,7 +38,7 @@ func scopeOf(d scenario.Definition) orrery.Scope {
 func pauseOf(d scenario.Definition, start time.Time) orrery.Pause {
 	return orrery.Pause{
 		Name: d.Name, From: timeOf(d.From, start), Until: timeOf(d.Until, start), Schedule: d.Cron, For: d.For, Timezone: d.Zone, Days: daysOf(d.Days),
-		Jobs: d.Jobs, Scope: d.Scope, Members: tagsOf(d.Members), Missed: missedWords[d.Missed],
+		Jobs: d.Jobs, Scope: d.Scope, Members: tagsOf(d.Members), Missed: missedWords[d.Missed], Holds: holdsWords[d.Holds],
 	}
 }
 

@@ -18,7 +18,7 @@ type mutator struct {
 	s      *scenario.Scenario // the result so far
 	seed   uint64
 
-	fansOut bool // its workload has the topic items
+	own []topic // of its workload: see ownTopics
 }
 
 // mutation is a way to change a scenario or its seed. It returns a description, or "" if it does not apply.

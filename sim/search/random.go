@@ -15,7 +15,7 @@ func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenari
 	if salt%3 == 0 {
 		return Faultless(salt, check)
 	}
-	m := &mutator{chance: netsim.Stream(salt, "random"), fansOut: drawsItems(salt)}
+	m := &mutator{chance: netsim.Stream(salt, "random"), own: ownTopics(salt)}
 	members := scenario.Members{Servers: one(m, []int{1, 3, 3, 5}), Agents: m.below(4)}
 	for {
 		text := m.drawWorkload(members, time.Duration(2+m.below(5))*time.Minute, one(m, []int{30, 60, 100})) + m.settings() + m.clients()
@@ -42,7 +42,7 @@ func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenari
 // edit them while work waits. It starts in any of a dozen zones between 2024 and 2040, mostly just before a midnight or a DST change.
 // Equal salts give equal scenarios, and all pass check, which must accept some.
 func Faultless(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
-	m := &mutator{chance: netsim.Stream(salt, "faultless"), fansOut: drawsItems(salt)}
+	m := &mutator{chance: netsim.Stream(salt, "faultless"), own: ownTopics(salt)}
 	members := scenario.Members{Servers: 1, Agents: 1 + m.below(3)}
 	if m.rarely() {
 		members = scenario.Members{Servers: 3, Agents: m.below(2)}
@@ -52,10 +52,6 @@ func Faultless(salt uint64, check func(*scenario.Scenario) error) *scenario.Scen
 			return m.s
 		}
 	}
-}
-
-func drawsItems(salt uint64) bool {
-	return netsim.Below(netsim.Stream(salt, "items"), 100) < uint64(items.percent)
 }
 
 // parse makes text the scenario, and reports whether it is valid.

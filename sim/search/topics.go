@@ -3,6 +3,8 @@ package search
 import (
 	"regexp"
 	"strings"
+
+	"github.com/orrery-scheduler/orrery/netsim"
 )
 
 // The tables below are templates for lines of a scenario. In them,
@@ -232,7 +234,26 @@ var topics = []topic{
 	},
 }
 
-// items is a topic that a scenario uses by a draw from a stream of its own, which leaves the other scenarios as they are.
+// ownTopics returns the topics that a scenario uses by draws from their own streams, which leave the other scenarios as
+// they are.
+func ownTopics(salt uint64) (used []topic) {
+	if netsim.Below(netsim.Stream(salt, "items"), 100) < uint64(items.percent) {
+		used = append(used, items)
+	}
+	if netsim.Below(netsim.Stream(salt, "rules"), 100) < uint64(rules.percent) {
+		used = append(used, rules)
+	}
+	return used
+}
+
+// rules is about the rules of earlier releases, and the keys that choose what they did.
+var rules = topic{
+	percent: 15,
+	lines:   []string{"pause chains from {20s|<now>} until <later> {|jobs <any>} holds {due|due|all} {|missed skip|missed once}"},
+	options: []template{{50, localJob, "rules {6|6|7|8}"}, {60, regexp.MustCompile(` uses `), "resource-queue {1|2|20}"}},
+	steps:   []template{{40, anyJob, "at <now> put pause chains from 0s holds {due|all}; at <later> {resume|delete} pause chains"}},
+}
+
 var items = topic{
 	percent: 50,
 	options: []template{

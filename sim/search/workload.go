@@ -52,9 +52,7 @@ func (m *mutator) drawWorkload(members scenario.Members, lasts time.Duration, de
 			used = append(used, t)
 		}
 	}
-	if m.fansOut {
-		used = append(used, items)
-	}
+	used = append(used, m.own...)
 	for _, t := range used {
 		w.options, w.steps = append(w.options, t.options...), append(w.steps, t.steps...)
 	}

@@ -6,15 +6,19 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// Release 1.0.0 reads some definitions differently from earlier ones, so writing an unchanged file again may
-// change its job.
+// Releases read some definitions differently from earlier ones, so a write may change more of a job than its text shows.
 
 // MayNeedCaution reports whether [Job.Cautions] may return anything. It needs no stored job.
 func (j *Job) MayNeedCaution() bool {
 	w, _ := j.convert(orrery.ClusterConfig{})
-	return j.explicitZeros() != nil || j.StartsAt.Location() == unzoned || j.ExpiresAt.Location() == unzoned || !w.Legacy && w.LegacyChanges() != nil
+	hasUnzonedTime := j.StartsAt.Location() == unzoned || j.ExpiresAt.Location() == unzoned
+	mayLoseLegacy := !w.Legacy && w.LegacyChanges() != nil
+	mayGetOtherRules := len(jobs.RuleChanges(w, schedule.Rules6)) > 0
+	return j.explicitZeros() != nil || hasUnzonedTime || mayLoseLegacy || mayGetOtherRules
 }
 
 // Cautions describes the changes that j would make to a stored job only because j is read differently than it
@@ -42,6 +46,24 @@ func (j *Job) Cautions(stored, w orrery.Job, cfg orrery.ClusterConfig) (all []st
 			if slices.Contains(had, change) {
 				all = append(all, fmt.Sprintf("%s: changes its meaning: %s; to keep the meaning that it had before release 1.0.0, write legacy: true", change.Option, change.Now))
 			}
+		}
+	}
+	return append(all, ruleCautions(stored, w)...)
+}
+
+// ruleCautions describes what changes its meaning if a job that names no rules replaces one with earlier rules.
+func ruleCautions(stored, w orrery.Job) (all []string) {
+	if w.Rules != 0 || !jobs.KeepsRules(stored) {
+		return nil
+	}
+	had := jobs.RuleChanges(stored, stored.Rules)
+	for _, change := range jobs.RuleChanges(w, stored.Rules) {
+		keep := fmt.Sprintf("rules: %d", stored.Rules)
+		if change.Keep != "" {
+			keep = change.Keep + ", or " + keep
+		}
+		if slices.Contains(had, change) {
+			all = append(all, fmt.Sprintf("%s: gets the current rules: %s; to keep its meaning, write %s", change.Key, change.Now, keep))
 		}
 	}
 	return all

@@ -11,6 +11,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // ToDomain converts the job to the domain type and validates it like [orrery.Job.Validate]. It ignores read-only
@@ -81,8 +83,9 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		Timeout: time.Duration(j.Timeout), KillGrace: time.Duration(j.KillGrace),
 		StartDeadline: time.Duration(j.StartDeadline), Deadline: time.Duration(j.Deadline),
 		Needs: c.needs(j), Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Processors: j.Processors, History: int(j.History),
-		Notify: c.notify(j.Notify), Legacy: j.Legacy,
+		Notify: c.notify(j.Notify), Legacy: j.Legacy, ResourceQueue: j.ResourceQueue,
 	}
+	c.rules(&w, j.Rules)
 	c.scope(&w, j.Scope)
 	c.fanOut(&w, j)
 	c.enum(&w.ForDate, j.ForDate)
@@ -299,6 +302,21 @@ func (c *conversion) notify(n *Notify) (w orrery.Notify) {
 	return w
 }
 
+// rulesOfLegacy is the number of the rules before release 1.0.0. They differ from those of 1.0.0 only in options.
+const rulesOfLegacy = 5
+
+func (c *conversion) rules(w *orrery.Job, rules int) {
+	switch {
+	case rules == 0:
+	case rules < rulesOfLegacy || rules > int(schedule.CurrentRules):
+		c.fail(check.Valuef("rules", "%d: %s", rules, jobs.ExpectedRules))
+	case rules == rulesOfLegacy:
+		w.Rules, w.Legacy = schedule.Rules6, true
+	default:
+		w.Rules = orrery.Rules(rules)
+	}
+}
+
 func (c *conversion) notifyKinds(field string, names Words) orrery.News {
 	news, err := orrery.ParseNews(names)
 	if err != nil {
@@ -331,6 +349,10 @@ func FromDomain(w orrery.Job) Job {
 		OnLost: enumName(w.OnLost), Delivery: enumName(w.Delivery), Join: enumName(w.Join),
 		Executor: w.Executor, ExecutorConfig: w.ExecutorConfig, History: CountOrDefault(w.History),
 		Notify: fromNotify(w.Notify), Compat: enumName(w.Compat), Legacy: w.Legacy && w.LegacyChanges() != nil,
+		ResourceQueue: w.ResourceQueue,
+	}
+	if jobs.KeepsRules(w) {
+		j.Rules = int(w.Rules)
 	}
 	j.takeScope()
 	j.setFanOut(w)

@@ -81,10 +81,12 @@ type Job struct {
 	Params        Params            `json:"params,omitempty" doc:"parameters of a run, by name; forms keep their order"`
 	Triggers      []Trigger         `json:"triggers,omitempty" doc:"calls, files and messages that start the job"`
 	Uses          map[string]Amount `json:"uses,omitempty" doc:"amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'"`
+	ResourceQueue int               `json:"resource_queue,omitempty" minimum:"0" doc:"with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline"`
 	PauseAfter    int               `json:"pause_after,omitempty" minimum:"0" doc:"pause the job after this many failures in a row; 0 is never"`
 	History       CountOrDefault    `json:"history,omitempty" doc:"number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age"`
 	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
 	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`
+	Rules         int               `json:"rules,omitempty" minimum:"0" maximum:"8" doc:"the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed"`
 	Legacy        bool              `json:"legacy,omitempty" doc:"the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference"`
 	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"shorthand for executor shell with this command"`
 
@@ -299,6 +301,7 @@ type Version struct {
 	Version uint64    `json:"version"`
 	Written time.Time `json:"written_at"`
 	By      string    `json:"by,omitempty" doc:"name of the API token that wrote it; absent if unknown"`
+	Rules   uint32    `json:"rules,omitempty" doc:"the rules that it was written under; absent if an earlier release wrote it, and they make no difference"`
 	Changed []string  `json:"changed,omitempty" doc:"fields that differ from the previous version; absent for the oldest version kept"`
 	Job     Job       `json:"job" doc:"its definition"`
 }

@@ -44,6 +44,7 @@ type Named struct {
 	Jobs     Words             `json:"jobs,omitempty" kind:"pause" doc:"pause the jobs with these names; '*' and '?' are wildcards. Without jobs, scope and members: all jobs"`
 	Members  map[string]string `json:"members,omitempty" kind:"scope or pause" doc:"tags of members. A scope's jobs run only on these; a pause starts nothing on them, instead of holding jobs"`
 	Missed   string            `json:"missed,omitempty" kind:"pause" enum:",skip,once,all" doc:"which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire"`
+	Holds    string            `json:"holds,omitempty" kind:"pause" enum:",all,due" doc:"all: due times, bookings, and runs that have not started. due: only due times and bookings, so chains continue. Default: all"`
 
 	Capacity Amount `json:"capacity,omitempty" kind:"resource" doc:"how much of it the cluster has; 0 stops all jobs that use it"`
 
@@ -150,6 +151,7 @@ func (n Named) ToPause(cfg orrery.ClusterConfig) (orrery.Pause, error) {
 		p.Until, p.For = p.From.Add(p.For), 0
 	}
 	c.enum(&p.Missed, n.Missed)
+	c.enum(&p.Holds, n.Holds)
 	return p, cmp.Or(c.errs...)
 }
 
@@ -173,6 +175,7 @@ func FromPause(p orrery.Pause) Named {
 	return Named{
 		Pause: p.Name, Description: p.Description, Schedule: p.Schedule, For: Duration(p.For), From: Time{p.From}, Until: Time{p.Until},
 		Timezone: p.Timezone, Days: fromDays(p.Days), Jobs: p.Jobs, Scope: p.Scope, Members: p.Members, Missed: enumName(p.Missed),
+		Holds: enumName(p.Holds),
 	}
 }
 
@@ -223,6 +226,7 @@ type NamedView struct {
 	Version    uint64    `json:"version" doc:"also in the ETag; use it with If-Match"`
 	Written    time.Time `json:"written_at"`
 	By         string    `json:"by,omitempty" doc:"name of the API token that wrote it"`
+	Rules      uint32    `json:"rules,omitempty" doc:"of a calendar or pause: the rules that it was written under, as for a job"`
 	Text       string    `json:"text" doc:"human-readable description"`
 	Warnings   []string  `json:"warnings,omitempty" doc:"valid but probably unintended settings"`
 	Users      []string  `json:"users,omitempty" doc:"of a calendar or resource: the first jobs and pauses that use it"`

@@ -60,6 +60,7 @@ type Param struct {
 	Default *Scalar `json:"default,omitempty" doc:"without it, a value is required; '\"\"' makes any type optional"`
 	From    string  `json:"from,omitempty" doc:"path to the value in a call, a message, the item of each or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name"`
 	Secret  bool    `json:"secret,omitempty" doc:"encrypt the value, and mask it wherever it is shown"`
+	Slash   string  `json:"slash,omitempty" enum:"default,allow,refuse" doc:"whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the run"`
 	About   string  `json:"about,omitempty" doc:"description, shown in forms"`
 
 	Position uint32 `json:"-"` // see [Params.SetOrder]
@@ -70,6 +71,9 @@ func (c *conversion) param(name string, p Param) orrery.Param {
 	if w.Type.UnmarshalText([]byte(p.Type)) != nil {
 		c.fail(check.Valuef("params."+name+".type", "%q: expected text, number, boolean or date", p.Type))
 	}
+	if w.Slash.UnmarshalText([]byte(p.Slash)) != nil {
+		c.fail(check.Valuef("params."+name+".slash", "%q: expected allow or refuse", p.Slash))
+	}
 	if w.Type == orrery.ParamBoolean && w.Default != nil {
 		w.Default = new(strings.ToLower(*w.Default)) // YAML also has True and TRUE
 	}
@@ -77,7 +81,7 @@ func (c *conversion) param(name string, p Param) orrery.Param {
 }
 
 func fromParam(_ string, w orrery.Param) Param {
-	return Param{Type: enumName(w.Type), Choices: w.Choices, Default: (*Scalar)(w.Default), From: w.From, Secret: w.Secret, About: w.About, Position: w.Position}
+	return Param{Type: enumName(w.Type), Choices: w.Choices, Default: (*Scalar)(w.Default), From: w.From, Secret: w.Secret, Slash: enumName(w.Slash), About: w.About, Position: w.Position}
 }
 
 // Value is the value of a parameter in a run.

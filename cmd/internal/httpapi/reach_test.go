@@ -83,8 +83,11 @@ func TestAListGivesItsScopeToPausesAndCalendars(t *testing.T) {
 	w.a.ask("PUT", "/v1/pauses/release", `{scope: "*"}`, w.shop).want(403, "the whole cluster")
 	w.a.ask("PUT", "/v1/pauses/release", `{scope: "*"}`, boss).want(200, "")
 	scopeOf("/v1/pauses/release", "")
-	w.a.ask("POST", "/v1/jobs:apply?scope=shop", "[{pause: release}]", boss, inYAML).want(200, "")
-	scopeOf("/v1/pauses/release", "shop")
+	again := w.a.ask("POST", "/v1/jobs:apply?scope=shop", "[{pause: release}]", boss, inYAML).want(200, `"action":"none"`)
+	if warning := again.header.Get("Warning"); !strings.Contains(warning, "pause release stays for all scopes") {
+		t.Errorf("warning %q", warning)
+	}
+	scopeOf("/v1/pauses/release", "")
 
 	w.a.ask("POST", "/v1/jobs:apply?scope=lab", "[{pause: new}, {scope: lab, run_as: any}]", boss, inYAML).want(200, "")
 	scopeOf("/v1/pauses/new", "lab")

@@ -873,6 +873,8 @@ export interface Job {
   triggers?: Array<Trigger>;
   /** amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB' */
   uses?: Record<string, string>;
+  /** with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline */
+  resource_queue?: number;
   /** pause the job after this many failures in a row; 0 is never */
   pause_after?: number;
   /** number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age */
@@ -881,6 +883,8 @@ export interface Job {
   notify?: Notify | null;
   /** dkron: behave like Dkron where the two differ. Default: the cluster's setting */
   compat?: "none" | "dkron";
+  /** the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed */
+  rules?: number;
   /** the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference */
   legacy?: boolean;
   /** shorthand for executor shell with this command */
@@ -1078,6 +1082,8 @@ export interface Named {
   members?: Record<string, string>;
   /** which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire */
   missed?: "" | "skip" | "once" | "all";
+  /** all: due times, bookings, and runs that have not started. due: only due times and bookings, so chains continue. Default: all */
+  holds?: "" | "all" | "due";
   /** how much of it the cluster has; 0 stops all jobs that use it */
   capacity?: string;
   /** the most that it may have of jobs, concurrent runs, waiting bookings and tokens, by the keys jobs, runs, bookings and tokens. Default: no limit */
@@ -1115,6 +1121,8 @@ export interface NamedView {
   written_at: string;
   /** name of the API token that wrote it */
   by?: string;
+  /** of a calendar or pause: the rules that it was written under, as for a job */
+  rules?: number;
   /** human-readable description */
   text: string;
   /** valid but probably unintended settings */
@@ -1274,6 +1282,8 @@ export interface Param {
   from?: string;
   /** encrypt the value, and mask it wherever it is shown */
   secret?: boolean;
+  /** whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the run */
+  slash?: "default" | "allow" | "refuse";
   /** description, shown in forms */
   about?: string;
 }
@@ -1959,6 +1969,8 @@ export interface Version {
   written_at: string;
   /** name of the API token that wrote it; absent if unknown */
   by?: string;
+  /** the rules that it was written under; absent if an earlier release wrote it, and they make no difference */
+  rules?: number;
   /** fields that differ from the previous version; absent for the oldest version kept */
   changed?: Array<string>;
   /** its definition */

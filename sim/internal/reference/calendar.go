@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +29,33 @@ type days struct {
 	only, except []string
 	instead      int // in days
 	forDate      int
+
+	rules  int // 0: the current ones
+	former FormerRules
+}
+
+// The rules of the releases, by their numbers.
+const (
+	rulesOfRelease1 = 6
+	currentRules    = 8
+)
+
+// FormerRules are those by which W counts in the months before a date, such as 2027-01-01. The zero value is none.
+type FormerRules struct {
+	Rules int
+	Until string
+}
+
+func (d days) under(rules int, former FormerRules) days {
+	d.rules, d.former = rules, former
+	return d
+}
+
+func (d days) rulesOn(date time.Time) int {
+	if date.Format(time.DateOnly) < d.former.Until {
+		return d.former.Rules
+	}
+	return cmp.Or(d.rules, currentRules)
 }
 
 func (s *Scheduler) daysOf(d scenario.Days, forDate scenario.Shift) days {
@@ -50,13 +78,27 @@ func (d days) allow(due time.Time) bool {
 	return (d.only == nil || slices.ContainsFunc(d.only, has)) && !slices.ContainsFunc(d.except, has)
 }
 
-// working reports whether W counts a day. With days, that is about the date that its run is for too.
-func (d days) working(due time.Time) bool {
-	weekday := due.AddDate(0, 0, d.forDate).Weekday()
+// namesWorking reports whether an expression names a day by W. With days, W selects the date that the run is for, in the
+// month of that date. Earlier rules counted in the month of the day itself.
+func (d days) namesWorking(expr *cron, due time.Time) bool {
+	shift := d.forDate
 	if d.only == nil && d.except == nil {
-		weekday = due.Weekday()
+		shift = 0
 	}
-	return d.allow(due) && (d.only != nil || weekday != time.Saturday && weekday != time.Sunday)
+	isWeekday := func(date time.Time) bool {
+		return d.only != nil || date.Weekday() != time.Saturday && date.Weekday() != time.Sunday
+	}
+	isWorking := func(date time.Time) bool { return d.allow(date.AddDate(0, 0, -d.forDate)) && isWeekday(date) }
+	if date := due.AddDate(0, 0, shift); d.rulesOn(date) >= currentRules && expr.namesWorking(date, isWorking) {
+		return true
+	}
+	switch rules := d.rulesOn(due); {
+	case rules >= currentRules:
+		return false
+	case rules <= rulesOfRelease1:
+		return expr.namesWorking(due, func(day time.Time) bool { return d.allow(day) && isWeekday(day) })
+	}
+	return expr.namesWorking(due, func(day time.Time) bool { return isWorking(day.AddDate(0, 0, shift)) })
 }
 
 // runs reports whether an expression is due on a day: it names that day, or one whose run moves there.
@@ -69,11 +111,11 @@ func (d days) runs(expr *cron, due time.Time) bool {
 		if d.allow(from) {
 			break
 		}
-		if expr.names(from, d.working) {
+		if expr.names(from, d) {
 			return true
 		}
 	}
-	return expr.names(due, d.working)
+	return expr.names(due, d)
 }
 
 const week = "SUNMONTUEWEDTHUFRISAT"

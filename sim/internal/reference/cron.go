@@ -83,17 +83,35 @@ func mark(values []bool, item string, first int) (ok bool) {
 	return true
 }
 
-// names reports whether the expression names a date. working says which dates are working days.
-func (c *cron) names(date time.Time, working func(time.Time) bool) bool {
-	if !c.months[date.Month()] || date.Year() >= len(c.years) || !c.years[date.Year()] {
+// names reports whether the expression names a date.
+func (c *cron) names(date time.Time, d days) bool {
+	byWorking := len(c.special) > 0 && d.namesWorking(c, date)
+	if !c.hasMonth(date) && !byWorking {
 		return false
 	}
-	inMonth := c.monthDays[date.Day()] || len(c.special) > 0 && overlap(c.special, specialNames(date, working))
+	inMonth := byWorking || c.monthDays[date.Day()] || slices.Contains(c.special, fromEnd("L", lastDay(date)-date.Day()))
 	inWeek := c.weekdays[date.Weekday()] || overlap(c.nth, nthNames(date, strconv.Itoa(int(date.Weekday()))))
 	if c.bothDays {
 		return inMonth && inWeek
 	}
 	return inMonth || inWeek
+}
+
+func (c *cron) hasMonth(date time.Time) bool {
+	return c.months[date.Month()] && date.Year() < len(c.years) && c.years[date.Year()]
+}
+
+// namesWorking reports whether the expression names a date by W. working says which dates are working days.
+func (c *cron) namesWorking(date time.Time, working func(time.Time) bool) bool {
+	return c.hasMonth(date) && overlap(c.special, workingNames(date, working))
+}
+
+func lastDay(date time.Time) int {
+	return time.Date(date.Year(), date.Month()+1, 0, 0, 0, 0, 0, time.UTC).Day()
+}
+
+func fromEnd(name string, n int) string {
+	return strings.TrimSuffix(fmt.Sprintf("%s-%d", name, n), "-0")
 }
 
 func overlap(a, b []string) bool {
@@ -109,22 +127,20 @@ func nthNames(date time.Time, weekday string) []string {
 	return all
 }
 
-// specialNames returns the ways to name a date with L and W.
-func specialNames(date time.Time, working func(time.Time) bool) []string {
-	last := time.Date(date.Year(), date.Month()+1, 0, 0, 0, 0, 0, time.UTC).Day()
+// workingNames returns the ways to name a date with W.
+func workingNames(date time.Time, working func(time.Time) bool) []string {
+	last := lastDay(date)
 	var workdays []int
 	for d := 1; d <= last; d++ {
 		if working(date.AddDate(0, 0, d-date.Day())) {
 			workdays = append(workdays, d)
 		}
 	}
-	fromEnd := func(name string, n int) string { return strings.TrimSuffix(fmt.Sprintf("%s-%d", name, n), "-0") }
-	all := []string{fromEnd("L", last-date.Day())}
 	i := slices.Index(workdays, date.Day())
 	if i < 0 {
-		return all
+		return nil
 	}
-	all = append(all, fmt.Sprintf("W#%d", i+1), fromEnd("LW", len(workdays)-1-i))
+	all := []string{fmt.Sprintf("W#%d", i+1), fromEnd("LW", len(workdays)-1-i)}
 	for d := 1; d <= last; d++ {
 		distance := func(to int) int { return max(to-d, d-to) }
 		if slices.MinFunc(workdays, func(a, b int) int { return distance(a) - distance(b) }) == date.Day() { // of two, the earlier

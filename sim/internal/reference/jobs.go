@@ -4,14 +4,18 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // Put creates or edits a job. It fails for a schedule that the reference cannot read, such as one with ~.
-func (s *Scheduler) Put(def scenario.Job) (*Job, error) {
-	v := &Version{Job: s.withDefaults(def)}
+func (s *Scheduler) Put(def scenario.Job) (*Job, error) { return s.PutKeeping(def, FormerRules{}) }
+
+// PutKeeping is Put for an edit that gives a job other rules, and leaves its months so far under the former ones.
+func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, error) {
+	v := &Version{Job: s.withDefaults(def), former: former}
 	v.several = def.Everywhere || v.count() > 1 || def.Compat == scenario.CompatDkron && v.Everywhere
 	v.zone = s.LoadZone(cmp.Or(v.Zone, s.Zone))
 	var err error
@@ -40,7 +44,7 @@ func (s *Scheduler) Enable(j *Job, enabled bool) {
 // edit decides what was due under the old version, and then begins the new one. Due times that a pause holds stay
 // undecided if the schedule stays.
 func (s *Scheduler) edit(j *Job, v *Version) {
-	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job))
+	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job) && sameCount(j.Version, v))
 	j.over = j.over && v.Ephemeral && sameWork(j.Job, v.Job) && sameTimes(j.Job, v.Job)
 	s.editTriggers(j, v)
 	j.Version, j.promises, j.reaches = v, promises{since: s.Now}, min(j.reaches, s.Now)
@@ -72,6 +76,13 @@ func sameTimes(a, b scenario.Job) bool {
 		return fmt.Sprint(j.Schedule, j.Zone, j.Gap, j.Repeat, j.Days, j.ForDate, j.StartsAt, j.Expires, j.Compat)
 	}
 	return times(a) == times(b)
+}
+
+// sameCount reports whether W counts alike in two versions of a job with the same schedule.
+func sameCount(a, b *Version) bool {
+	hasWorkingDay := func(c cron) bool { return strings.Contains(strings.Join(c.special, ""), "W") }
+	mayDiffer := b.ForDate != "" && len(b.Days.Only)+len(b.Days.Except) > 0 && slices.ContainsFunc(b.schedule.crons, hasWorkingDay)
+	return !mayDiffer || cmp.Or(a.Rules, currentRules) == cmp.Or(b.Rules, currentRules) && a.former == b.former
 }
 
 // sameWork reports whether an ephemeral job is still the same task.

@@ -33,7 +33,7 @@ func (s *Scheduler) clockOf(j *Job) clock {
 	}
 	return clock{
 		start: s.Start, end: s.End + day, anchor: cmp.Or(j.StartsAt, first),
-		zone: j.zone, gap: j.Gap, repeat: j.Repeat, days: s.daysOf(j.Days, j.ForDate),
+		zone: j.zone, gap: j.Gap, repeat: j.Repeat, days: s.daysOf(j.Days, j.ForDate).under(j.Rules, j.former),
 	}
 }
 

@@ -96,6 +96,7 @@ type Version struct {
 	several  bool // it asks for several members itself, whatever the cluster's settings say
 	schedule schedule
 	zone     *time.Location
+	former   FormerRules
 }
 
 // Run is an execution, or the record of due times that were skipped together.

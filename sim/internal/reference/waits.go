@@ -3,6 +3,8 @@ package reference
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -37,6 +39,17 @@ const (
 	maxHeld   = 100 // chained runs of a job that a pause holds
 )
 
+// lineLimit returns how many due times of a job may wait for resources.
+func (v *Version) lineLimit() int {
+	switch {
+	case v.ResourceQueue > 0:
+		return v.ResourceQueue
+	case v.StartDeadline > 0, v.Rules == rulesOfRelease1:
+		return math.MaxInt
+	}
+	return maxInLine
+}
+
 // shed keeps runs from piling up, and reports whether it has skipped the new one. The chained runs that come in a pause
 // follow its missed.
 func (s *Scheduler) shed(r *Run) bool {
@@ -48,7 +61,7 @@ func (s *Scheduler) shed(r *Run) bool {
 	}
 	reason, skipped := "piled_up", []*Run{}
 	switch {
-	case r.Cause == Scheduled && r.Def.Uses != nil && r.Def.StartDeadline == 0 && len(others(Ready)) >= maxInLine:
+	case r.Cause == Scheduled && r.Def.Uses != nil && len(others(Ready)) >= r.Def.lineLimit():
 		skipped = []*Run{r}
 	case r.Cause != Chained || r.backfill != nil || s.holdsOf(r) == nil:
 	case follows(scenario.MisfireSkip):
@@ -131,6 +144,10 @@ type hold struct {
 	before int // how many runs there were before it
 }
 
+func (h *hold) describe() string {
+	return fmt.Sprint(h.Jobs, h.Scope, h.Missed, h.Holds == scenario.HoldsDue)
+}
+
 // inForce returns the pauses of jobs that are in force. Those that have been since the last look stay the same ones.
 func (s *Scheduler) inForce() (all []*hold, changed bool) {
 	for _, p := range s.pauses {
@@ -141,7 +158,7 @@ func (s *Scheduler) inForce() (all []*hold, changed bool) {
 		if all = append(all, h); i >= 0 {
 			h.before = s.holds[i].before
 		}
-		changed = changed || i < 0 || fmt.Sprint(h.Jobs, h.Scope, h.Missed) != fmt.Sprint(s.holds[i].Jobs, s.holds[i].Scope, s.holds[i].Missed)
+		changed = changed || i < 0 || h.describe() != s.holds[i].describe()
 	}
 	return all, changed || len(all) != len(s.holds)
 }
@@ -162,7 +179,7 @@ func (s *Scheduler) applyPauses() {
 // holdsOf returns the pauses that cover a run. A backfill passes those that it was started in.
 func (s *Scheduler) holdsOf(r *Run) []*hold {
 	return where(s.holds, func(h *hold) bool {
-		return covers(h.Definition, r.Job) && (r.backfill == nil || r.backfill.before < h.before)
+		return h.Holds != scenario.HoldsDue && covers(h.Definition, r.Job) && (r.backfill == nil || r.backfill.before < h.before)
 	})
 }
 
@@ -200,9 +217,32 @@ func (s *Scheduler) reviewHolds(jobs ...*Job) {
 	s.settle()
 }
 
-// followEdit moves a run that has no members to the current version of its job.
+// followEdit moves a run that has no members to the current version of its job, unless its values would no longer fit.
 func (s *Scheduler) followEdit(r *Run) {
-	if r.Phase < Started && r.Def != r.Job.Version && !r.Def.Elsewhere && !r.Job.Elsewhere {
+	if r.Phase < Started && r.Def != r.Job.Version && !r.Def.Elsewhere && !r.Job.Elsewhere && (s.recalling || !r.misfits(r.Job.Version)) {
 		r.Def, r.ready = r.Job.Version, s.Now
 	}
+}
+
+// misfits reports whether another version of its job lacks a parameter that a run has a value for, or requires a new one
+// that no other job can give it.
+func (r *Run) misfits(next *Version) bool {
+	param := func(v *Version, name string) (p scenario.Param, declared bool) {
+		i := slices.IndexFunc(v.Params, func(p scenario.Param) bool { return p.Name == name })
+		if i < 0 {
+			return p, false
+		}
+		return v.Params[i], true
+	}
+	lacksOne := func(v *Version) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(r.given)), func(name string) bool { _, declared := param(v, name); return !declared })
+	}
+	if lacksOne(next) {
+		return !lacksOne(r.Def)
+	}
+	return r.parents == nil && slices.ContainsFunc(next.Params, func(p scenario.Param) bool {
+		was, had := param(r.Def, p.Name)
+		_, given := r.given[p.Name]
+		return p.Default == "" && !given && (!had || was.Default != "")
+	})
 }

@@ -39,6 +39,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -330,7 +331,7 @@ func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	if p.run.GetLegacy() {
 		withDate = nil
 	}
-	config, err := orrery.FillOptions(p.run.GetExecutor(), p.run.GetExecutorConfig(), p.secrets, withDate)
+	config, err := option.FillAllowing(p.run.GetExecutor(), p.run.GetExecutorConfig(), p.secrets, withDate, p.run.GetSlashParams())
 	if err != nil {
 		return task.Plan{}, err
 	}

@@ -31,6 +31,8 @@ func ParseDraft(c *gateway.Client, job orrery.Job) (d Draft, err error) {
 	if job.Name != "" {
 		if view, err := c.PeekJob(job.Name); err == nil {
 			d.created, d.job.Metadata = wire.Time(view.GetRecord().GetCreatedNs()), view.GetRecord().GetJob().GetMetadata()
+			stored := gateway.DefinitionOf(view)
+			d.job.Rules, d.job.Former = stored.Rules, stored.Former
 		}
 	}
 	spec := d.job.ScheduleSpec(d.catalog.Config, d.created)

@@ -27,7 +27,7 @@ func (k Catalog) view(v *orrerypb.NamedView) api.NamedView {
 	record, named, now := v.GetRecord(), k.Redact(v.GetRecord().GetNamed()), time.Now()
 	view := api.NamedView{
 		Kind: named.GetKind(), Name: named.GetName(), Definition: api.FromNamed(named),
-		Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(),
+		Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Rules: record.GetRules(),
 	}
 	if view.Kind == api.KindScope {
 		scope := wire.ToScope(named)

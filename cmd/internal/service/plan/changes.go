@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -69,10 +70,13 @@ func (l *List) describe(j *listedJob) api.Change {
 	shown := api.Change{Name: ch.name, Action: ch.action, Fields: ch.fields, Changes: ch.values, Version: ch.version}
 	var leftBehind []string
 	if ch.action == api.ActionUpdate {
-		stored := gateway.DefinitionOf(l.existing[job.Name].view())
-		if leftBehind = triggerWarnings(stored, ch.job); read.Job.MayNeedCaution() {
-			shown.Cautions = read.Job.Cautions(stored, job, cfg)
+		view := l.existing[job.Name].view()
+		stored := gateway.DefinitionOf(view)
+		leftBehind = triggerWarnings(stored, ch.job)
+		if read.Job.MayNeedCaution() {
+			shown.Cautions = append(read.Job.Cautions(stored, job, cfg), movedDates(view, job, cfg, l.now)...)
 		}
+		ch.job.Former = jobs.Replacing(ch.job, stored, cfg, l.now) // as the leader will
 	}
 	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(job.Name), textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
 		job.WaitWarnings(cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job), l.withheld.Warnings(l.client, ch.job),

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -62,8 +63,9 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 		desired.Params = withoutOrder(desired.Params)
 	}
 	ch.action, ch.fields = api.ActionUpdate, api.Differing(withExplicitDefaults(current, cfg), withExplicitDefaults(desired, cfg))
-	if len(ch.fields) == 0 || current.Legacy && slices.Equal(ch.fields, []string{"legacy"}) { // the unchanged file of a legacy job
-		ch.action, ch.fields, ch.job.Legacy = api.ActionNone, nil, current.Legacy
+	if omitsOnlyRules(ch.fields, current, job) {
+		ch.action, ch.fields = api.ActionNone, nil
+		ch.job.Legacy, ch.job.Rules, ch.job.Former = current.Legacy, current.Rules, current.Former
 		return ch
 	}
 	show := orrery.Job.ForReaders
@@ -74,6 +76,8 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 	for _, name := range ch.fields {
 		value := api.FieldChange{Field: name, Before: detached(before.Field(name)), After: detached(after.Field(name))}
 		switch {
+		case name == "rules" && after.Rules == 0:
+			value.After = int(schedule.OrCurrent(job.Rules))
 		case name != "history" || before.History != after.History:
 		case current.History == 0: // the default differs from its number
 			value.Before = nil

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -55,7 +56,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	if err := assignOwnScope(c, &j.Job, k); err != nil {
 		return j, err
 	}
-	c.Warn(j.Name, cautions(c, &read.Job, j.Job, k.Config)...)
+	c.Warn(j.Name, cautions(c, &read.Job, &j.Job, k.Config)...)
 	c.Warn(j.Name, slices.Concat(scopeWarnings(members, k, j.Job), workerWarnings(members, k, j.Job))...)
 	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, members.alive).Warnings(c, j.Job)...)
 	return j, nil
@@ -111,8 +112,9 @@ func (j Job) RunUpdated(c *gateway.Client, put gateway.Written) (gateway.Written
 	return ran, err
 }
 
-// cautions returns the cautions about replacing the stored job, if there is one, with j.
-func cautions(c *gateway.Client, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig) []string {
+// cautions returns the cautions about replacing the stored job, if there is one, with j. If that changes nothing, job
+// keeps the stored rules.
+func cautions(c *gateway.Client, j *api.Job, job *orrery.Job, cfg orrery.ClusterConfig) []string {
 	if !j.MayNeedCaution() && job.Triggers == nil {
 		return nil
 	}
@@ -121,7 +123,8 @@ func cautions(c *gateway.Client, j *api.Job, job orrery.Job, cfg orrery.ClusterC
 		return nil
 	}
 	stored := gateway.DefinitionOf(view)
-	return append(j.Cautions(stored, job, cfg), triggerWarnings(stored, job)...)
+	keepRules(view, job, cfg)
+	return slices.Concat(j.Cautions(stored, *job, cfg), movedDates(view, *job, cfg, time.Now()), triggerWarnings(stored, *job))
 }
 
 // keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.
@@ -168,6 +171,7 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 		}
 		versions[i] = api.Version{
 			Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Job: api.FromDomain(job),
+			Rules: cmp.Or(record.GetJob().GetRules(), record.GetRules()),
 		}
 		if versions[i].Job.ID = versions[0].Job.ID; i > 0 { // it repeats the name
 			versions[i-1].Changed = api.Differing(versions[i].Job, versions[i-1].Job)

@@ -18,7 +18,7 @@ import (
 // NamedChange is what writing a calendar, pause, resource or scope does.
 type NamedChange struct {
 	api.Change
-	Named *orrerypb.Named // to write; nil: an earlier try has written it
+	Named *orrerypb.Named // to write; nil: it is stored already
 }
 
 // ReadNamed reads the definition of a kind with a name, and compares it with the leader's. With forWrite, a retry is not
@@ -50,6 +50,10 @@ func (p *Planner) ReadNamed(c *gateway.Client, text []byte, kind, name string, f
 	if err != nil {
 		return none, err
 	}
+	if changes[0].Action == api.ActionNone && read.Problems(k.Config) != nil {
+		changes[0].Named = nil // the leader would refuse it
+		return changes[0], nil
+	}
 	if forWrite {
 		return changes[0], nil
 	}
@@ -64,6 +68,9 @@ func (p *Planner) validateNamed(c *gateway.Client, k gateway.Catalog, all []*def
 	var scopes []*orrerypb.Named
 	for _, read := range all {
 		kind, name, problems := read.Named.Kind(), read.Name(), read.Problems(cfg)
+		if isStoredCalendar(k, *read.Named) {
+			problems = nil
+		}
 		pause, _ := read.Named.ToPause(cfg)
 		if err := cfg.Calendars.Check(pause.Days); err != nil {
 			problems = append(problems, err)
@@ -115,6 +122,11 @@ func (p *Planner) compareNamed(c *gateway.Client, k, after gateway.Catalog, all 
 		}
 		if current != nil {
 			ch.Action, ch.Changes = api.ActionNone, api.FromNamed(k.Redact(current.GetNamed())).ChangesTo(view.Definition)
+		}
+		if keepsHolds(current, view.Definition) && len(ch.Changes) == 1 {
+			ch.Changes = nil
+		} else if keepsHolds(current, view.Definition) && view.Definition.Members == nil {
+			ch.Cautions, ch.Warnings = []string{holdsCaution}, append(ch.Warnings, holdsCaution)
 		}
 		for _, field := range ch.Changes {
 			ch.Action, ch.Fields = api.ActionUpdate, append(ch.Fields, field.Field)

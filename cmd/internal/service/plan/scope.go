@@ -64,8 +64,8 @@ func assignNamedScope(c *gateway.Client, n *api.Named, k gateway.Catalog, list s
 		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition", existing, list)
 	case current != nil && (existing != "" || list == "" || !everywhere):
 		n.Scope = existing
-	case current != nil && n.Kind() == api.KindCalendar: // other scopes may use it
-		c.Warn("", fmt.Sprintf(`calendar %s stays for all scopes: write scope: %s in its definition to move it, or scope: "*" to keep it`, n.Name(), list))
+	case current != nil: // other scopes may rely on it
+		c.Warn("", fmt.Sprintf(`%s %s stays for all scopes: write scope: %s in its definition to move it, or scope: "*" to keep it`, n.Kind(), n.Name(), list))
 	case list != "":
 		n.Scope = list
 	default:

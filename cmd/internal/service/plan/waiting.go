@@ -43,10 +43,22 @@ func (e *existingJob) addWaiting(ch *api.Change, after orrery.Job) {
 	ch.Warnings = append(ch.Warnings, work+" will run the new definition")
 	for _, name := range slices.Sorted(maps.Keys(gateway.DefinitionOf(e.view()).Params)) {
 		if _, kept := after.Params[name]; !kept {
-			ch.Warnings = append(ch.Warnings, fmt.Sprintf("params.%s: is removed, so any of %s that has a value for it will fail", name, work))
+			ch.Warnings = append(ch.Warnings, fmt.Sprintf("params.%s: is removed, so %s", name, e.unfit()))
 		}
 	}
 	if after.Ephemeral && e.waiting+e.bookings > 1 {
 		ch.Warnings = append(ch.Warnings, "ephemeral: the first success deletes the job, and cancels the rest of "+work)
 	}
+}
+
+// unfit says what happens to the waiting work that has a value for a parameter that is removed.
+func (e *existingJob) unfit() string {
+	const runs, bookings = "a waiting run that has a value for it keeps the former definition", "a booking that has a value for it will fail"
+	switch {
+	case e.bookings == 0:
+		return runs
+	case e.waiting == 0:
+		return bookings
+	}
+	return runs + ", and " + bookings
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -65,7 +66,7 @@ func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[st
 	placement.Confinement = k.Confine(&job)
 	return &Test{job: job, placement: placement, Attempt: wire.TranslateLegacy(&orrerypb.RunAttempt{
 		Job: job.Name, Cause: uint32(orrery.CauseManual), Date: int32(job.DateAt(k.Config, time.Now())),
-		Executor: job.Executor, ExecutorConfig: job.AttemptOptions(), Secrets: secrets, Params: params, Legacy: job.Legacy,
+		Executor: job.Executor, ExecutorConfig: job.AttemptOptions(), Secrets: secrets, Params: params, Legacy: job.Legacy, SlashParams: jobs.SlashParams(job),
 		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestTime), maxTestTime)), KillGraceNs: int64(job.KillGrace),
 	})}, nil
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -24,6 +26,7 @@ type suspect struct {
 	job       orrery.Job // only its name, scope and what decides its placement
 	variables []string   // that it takes from the agent
 	changes   []string   // that an upgrade made to its behavior
+	dates     string     // how its due times depend on its rules
 	noMember  bool       // it is due soon, and no member could run it
 }
 
@@ -36,7 +39,7 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 	}
 	members := slices.DeleteFunc(c.Candidates(), func(m orrery.Candidate) bool { return slices.Contains(s.Failed, m.Member) })
 	variables := r.withheld.Check(c.Context(), k, gateway.WithoutRemote(members)) // a status does not wait for those
-	var lacking, changed, intruding []string
+	var lacking, changed, moved, intruding []string
 	for _, j := range r.suspects(c, scanWait) {
 		scope := j.job.Scope()
 		if !c.Sees(scope) {
@@ -52,12 +55,16 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 		if intrusion := k.Intrusion(&j.job, members); intrusion != "" {
 			intruding = append(intruding, "job "+j.job.Name+" "+intrusion)
 		}
+		if j.dates != "" {
+			moved = append(moved, "job "+j.job.Name+" "+j.dates)
+		}
 		for _, change := range j.changes {
 			changed = append(changed, "job "+j.job.Name+" was stored before release 1.0.0: "+change+"; its next change ends this warning")
 		}
 	}
 	s.Warnings = append(s.Warnings, firstOf(intruding, "%d more jobs without a defined scope run as the user of one: orrery job export | orrery job plan -f - names all")...)
 	s.Warnings = append(s.Warnings, firstOf(lacking, "%d more jobs use variables that they do not inherit: orrery job export | orrery job plan -f - names all")...)
+	s.Warnings = append(s.Warnings, firstOf(moved, "%d more jobs have due times that depend on their rules: orrery job export shows the key rules")...)
 	s.Warnings = append(s.Warnings, firstOf(changed, "%d more such warnings about jobs that were stored before release 1.0.0")...)
 	return nil
 }
@@ -91,6 +98,7 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 			job := gateway.DefinitionOf(v)
 			j := suspect{job: placedLike(job), variables: job.OuterVariables()}
 			j.noMember = lacksMember(cluster, v.GetState(), job) != ""
+			j.dates = describeDates(job, v.GetRecord().GetDatesMoved(), k.Config, now)
 			if job.StartDeadline > 0 {
 				deadlines[job.Name] = true
 			}
@@ -100,7 +108,7 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 					afterFailure = append(afterFailure, j.job)
 				}
 			}
-			if j.noMember || j.variables != nil || j.changes != nil || k.Scopes.MayIntrude(&job) {
+			if j.noMember || j.variables != nil || j.changes != nil || j.dates != "" || k.Scopes.MayIntrude(&job) {
 				found = append(found, j)
 			}
 		}
@@ -143,4 +151,23 @@ func changesSince(j orrery.Job, cfg orrery.ClusterConfig, now time.Time) (all []
 		all = append(all, "if it reports to healthchecks.io, its slug ends in a checksum now")
 	}
 	return all
+}
+
+// describeDates says that release 1.1.0 has moved the due times of a job, or that the current rules would. It returns "" if
+// neither is so within a year.
+func describeDates(j orrery.Job, moved bool, cfg orrery.ClusterConfig, now time.Time) string {
+	if !jobs.KeepsRules(j) || !jobs.CountsWorkingDates(j) {
+		return ""
+	}
+	other := j
+	other.Rules = schedule.Rules6
+	if was, is, differs := jobs.FirstMove(other, j, cfg, now); moved && differs {
+		return fmt.Sprintf("was stored by release 1.0.0, and 1.1.0 has moved its dates, such as %s to %s: write rules: 6 for the former dates, or rules: 8 to count W in the month of the run's date", was, is)
+	}
+	other.Rules = schedule.CurrentRules
+	other.Former = jobs.Replacing(other, j, cfg, now)
+	if is, would, differs := jobs.FirstMove(j, other, cfg, now); differs {
+		return fmt.Sprintf("counts W by the rules %d of an earlier release, not in the month of the run's date: rules: 8 corrects that, and moves the run of %s to %s", j.Rules, is, would)
+	}
+	return ""
 }

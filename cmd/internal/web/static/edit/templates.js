@@ -128,6 +128,7 @@ from: ${addDays(today, 1)}T22:00:00Z
 until: ${addDays(today, 2)}T02:00:00Z
 jobs: ["*"]             # names or patterns; or scope: shop
 missed: once            # due times in the pause: skip, run once, or all
+holds: all              # due: chains and waiting runs continue
 `],
   weekly: ["A weekly pause of members", `pause: patch-night
 schedule: "0 1 * * SUN"

@@ -1,0 +1,155 @@
+package httpapi_test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Each of these jobs means something else under the rules of 1.0.0.
+const (
+	payroll  = `{"name":"payroll","schedule":"0 2 W#1 * *","for_date":"previous","days":{"except":["SAT,SUN"]},"command":"hang"}`
+	dispatch = `{"name":"dispatch","params":{"repo":{}},"executor":"http","executor_config":{"url":"http://git.test/repos/{{param \"repo\"}}/dispatches"}}`
+	locked   = `{"name":"locked","schedule":"0 3 * * *","uses":{"slots":2},"command":"hang"}`
+)
+
+// upgradedThrough returns a cluster that has stored those jobs and a pause at the first of some versions, and has then been
+// raised to the others.
+func upgradedThrough(t *testing.T, versions ...uint32) *world {
+	w := newWorldOf(t, versions[0])
+	for _, j := range []string{payroll, dispatch, locked, job("plain", "true")} {
+		w.a.ask("POST", "/v1/jobs", j).want(201, "")
+	}
+	w.a.ask("PUT", "/v1/pauses/freeze", freeze).want(200, "")
+	for _, version := range versions[1:] {
+		w.raise(version)
+	}
+	return w
+}
+
+const freeze = `{"pause":"freeze","from":"2100-01-01T00:00:00Z","until":"2100-01-02T00:00:00Z"}`
+
+func (w *world) rulesOf(name string) int {
+	w.t.Helper()
+	return as[api.Job](w.a.ask("GET", "/v1/jobs/"+name, "").want(200, "")).Rules
+}
+
+func edited(job string) string { return strings.Replace(job, "{", `{"description":"edited",`, 1) }
+
+func TestWhichRulesADefinitionHas(t *testing.T) {
+	for name, c := range map[string]struct {
+		versions                  []uint32
+		payroll, dispatch, locked int
+		holds                     string
+	}{
+		"from 1.0.0":         {[]uint32{6, 8}, 6, 6, 6, "due"},
+		"from 1.0.0 by 1.1":  {[]uint32{6, 7, 8}, 7, 6, 6, ""},
+		"from 1.1.0":         {[]uint32{7, 8}, 7, 0, 0, ""},
+		"during the upgrade": {[]uint32{6}, 6, 6, 6, ""},
+		"written now":        {[]uint32{store.Version}, 0, 0, 0, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := upgradedThrough(t, c.versions...)
+			check := func(when string) {
+				t.Helper()
+				got := []int{w.rulesOf("payroll"), w.rulesOf("dispatch"), w.rulesOf("locked"), w.rulesOf("plain")}
+				if want := []int{c.payroll, c.dispatch, c.locked, 0}; !slices.Equal(got, want) {
+					t.Errorf("%s: the jobs have the rules %v, want %v", when, got, want)
+				}
+				if got := as[api.NamedView](w.a.ask("GET", "/v1/pauses/freeze", "")).Definition.Holds; got != c.holds {
+					t.Errorf("%s: the pause holds %q, want %q", when, got, c.holds)
+				}
+			}
+			check("after the upgrade")
+			for _, j := range []string{payroll, dispatch, locked, freeze} {
+				if got := w.planOf(j); got.Action != api.ActionNone || got.Cautions != nil {
+					t.Errorf("the plan of an unchanged file: %+v", got)
+				}
+			}
+			for _, j := range []string{payroll, dispatch, locked} {
+				w.a.ask("POST", "/v1/jobs", j).want(201, "")
+			}
+			w.a.ask("PUT", "/v1/pauses/freeze", freeze).want(200, `"action":"none"`)
+			check("after they were written again")
+		})
+	}
+}
+
+func TestAJobKeepsItsRulesUntilItIsChanged(t *testing.T) {
+	w := upgradedThrough(t, 6, 8)
+	w.a.ask("POST", "/v1/jobs/locked/toggle", "").want(200, `"rules":6`)
+	w.a.ask("POST", "/v1/jobs/locked/toggle", "").want(200, `"rules":6`)
+	w.a.ask("POST", "/v1/jobs:move", `{"jobs":["locked"],"by_minutes":5}`).want(200, "")
+	copied := as[api.Job](w.a.ask("GET", "/v1/jobs/locked", ""))
+	copied.Name = "copy"
+	exported, _ := json.Marshal(copied.Definition())
+	w.a.ask("POST", "/v1/jobs", string(exported)).want(201, `"rules":6`)
+
+	for j, caution := range map[string]string{
+		payroll:  "schedule: gets the current rules: W counts the working days in the month of the date that a run is for; to keep its meaning, write rules: 6",
+		dispatch: "params.repo: gets the current rules: a value with / fails its run, as it is in the middle of the url's path; to keep its meaning, write slash: allow, or rules: 6",
+		locked:   "uses: gets the current rules: at most 10 due times wait for resources, and further ones are missed; to keep its meaning, write a higher resource_queue, or rules: 6",
+		freeze:   "holds: gets the current rules: it also holds runs that have not started, chained ones included; to keep its meaning, write holds: due",
+	} {
+		change := w.planOf(edited(j))
+		if !slices.Contains(change.Cautions, caution) {
+			t.Errorf("%s: cautions %q", change.Name, change.Cautions)
+		}
+		w.a.ask("POST", "/v1/jobs:apply", "["+edited(j)+"]").want(200, `"action":"update"`)
+		if again := w.planOf(edited(j)); again.Action != api.ActionNone {
+			t.Errorf("%s after its change: %+v", change.Name, again)
+		}
+	}
+	if got := []int{w.rulesOf("payroll"), w.rulesOf("dispatch"), w.rulesOf("locked")}; slices.Max(got) != 0 {
+		t.Errorf("after their changes, the jobs have the rules %v", got)
+	}
+	w.a.ask("GET", "/v1/pauses/freeze", "").want(200, `"rules":8`)
+}
+
+func TestRulesCanBeNamed(t *testing.T) {
+	w := upgradedThrough(t, 6, 8)
+	under := func(rules string) string { return strings.Replace(payroll, "{", `{"rules":`+rules+`,`, 1) }
+	if got := w.planOf(under("6")); got.Action != api.ActionNone {
+		t.Errorf("its own rules: %+v", got)
+	}
+	got := w.planOf(under("8"))
+	if !slices.Equal(got.Fields, []string{"rules"}) || len(got.Cautions) != 1 || !strings.Contains(got.Cautions[0], "with these rules, the run of ") {
+		t.Errorf("the current rules: %+v", got)
+	}
+	w.a.ask("POST", "/v1/jobs", under("9")).want(400, "expected 8 for the current rules")
+	w.a.ask("POST", "/v1/jobs", job("old", "echo $$", `"rules":5`)).want(201, "")
+
+	during := newWorldOf(t, 7)
+	during.a.ask("POST", "/v1/jobs", under("7")).want(201, "")
+}
+
+func TestStatusNamesJobsWhoseDatesDependOnTheirRules(t *testing.T) {
+	upgradedThrough(t, 6, 8).awaitWarning("job payroll counts W by the rules 6 of an earlier release")
+	upgradedThrough(t, 7, 8).awaitWarning("job payroll counts W by the rules 7 of an earlier release")
+	upgradedThrough(t, 6, 7, 8).awaitWarning("job payroll was stored by release 1.0.0, and 1.1.0 has moved its dates")
+}
+
+// Release 1.0.0 accepted this entry, which means a single day.
+func TestAnUnchangedCalendarStaysValid(t *testing.T) {
+	state, err := store.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored := &orrerypb.WriteNamed{Named: &orrerypb.Named{Kind: api.KindCalendar, Name: "closed", Dates: []string{"12-24 - 12-31 Shutdown"}}}
+	state.Apply(1, 1, &orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{
+		{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 6}}},
+		{Body: &orrerypb.Command_WriteNamed{WriteNamed: stored}},
+	}})
+	w := newWorldOn(t, state, store.Version)
+	const file = `{"calendar":"closed","dates":["12-24 - 12-31 Shutdown"]}`
+	if got := w.planOf(file); got.Action != api.ActionNone || len(got.Warnings) == 0 {
+		t.Errorf("%+v", got)
+	}
+	w.a.ask("PUT", "/v1/calendars/closed", file).want(200, `"action":"none"`)
+	w.a.ask("PUT", "/v1/calendars/closed", edited(file)).want(400, "would be a label")
+}
