@@ -213,24 +213,30 @@ func TestAPauseKeepsAnAutoDeleteQueue_long(t *testing.T) {
 	defer conn.Close()
 	channel, err := conn.Channel()
 	check(nil, err)
-	check(channel.QueueDeclare("orders", true, true, false, false, nil))
-	publish := func(id string) {
-		check(nil, channel.Publish("", "orders", true, false, amqp.Publishing{MessageId: id, Body: []byte(`{"id": "` + id + `"}`)}))
+	publish := func(queue, id string) {
+		check(nil, channel.Publish("", queue, true, false, amqp.Publishing{MessageId: id, Body: []byte(`{"id": "` + id + `"}`)}))
 	}
-	apply := func(edit int) {
-		s.apply(fmt.Sprintf(`{name: order, triggers: [{rabbitmq: {url: %q, queue.name: orders}}],
-  params: {id: {}, edit: {default: "%d"}}, command: "echo $id >> DIR/orders"}`, url, edit))
+	for _, queue := range []string{"auto", "plain"} {
+		check(channel.QueueDeclare(queue, true, queue == "auto", false, false, nil))
+		s.apply(fmt.Sprintf(`{name: %s, triggers: [{rabbitmq: {url: %q, queue.name: %[1]s}}], overlap: skip, params: {id: {}}, command: "echo $id >> DIR/%[1]s"}`, queue, url))
+		publish(queue, "a")
+		s.untilFile(queue, "a")
 	}
-	apply(0)
-	publish("a")
-	s.untilFile("orders", "a")
-	s.apply(`{pause: stock, jobs: [order]}`)
-	publish("b")
-	publish("c")
-	apply(1) // it ends the subscription at once, as the pause would after some seconds
-	apply(2)
+	s.apply(`{pause: stock, jobs: [auto, plain]}`)
+	for _, queue := range []string{"auto", "plain"} {
+		publish(queue, "b")
+		publish(queue, "c")
+	}
+	s.poll(func() error { // the other job's subscription has ended by then too
+		q, err := channel.QueueDeclarePassive("plain", true, false, false, false, nil)
+		if err == nil && (q.Messages != 2 || q.Consumers != 0) {
+			err = fmt.Errorf("the queue is %+v", q)
+		}
+		return err
+	})
 	s.do("resume stock")
-	s.untilFile("orders", "a", "b", "c")
+	s.untilFile("plain", "a", "b", "c")
+	s.untilFile("auto", "a", "b", "c")
 }
 
 // Each edit of a job ends its subscription. Like a consumer_timeout, that is a delivery of any message that it holds.
