@@ -327,7 +327,7 @@ func TestPlantedBreachesAreFound(t *testing.T) {
 		"the real raft":               {"sim/raft/x.go", in("", `"github.com/hashicorp/raft"`), "only cmd may import"},
 		"an import against the arrow": {"store/x.go", in("", `"github.com/orrery-scheduler/orrery/actors"`), "store may not import github.com/orrery-scheduler/orrery/actors"},
 		"a schedule that knows jobs":  {"internal/schedule/x.go", in("", `"github.com/orrery-scheduler/orrery/internal/job"`), "internal/schedule may not import"},
-		"a way around the root":       {"store/x.go", in("", `"github.com/orrery-scheduler/orrery/internal/job"`), "store may not import"},
+		"a way around the root":       {"store/x.go", in("", `"github.com/orrery-scheduler/orrery/internal/pause"`), "store may not import"},
 		"a clock in the domain":       {"internal/job/x.go", in("var _ = time.Now()", `"time"`), "uses time.Now"},
 		"other zones":                 {"internal/job/x.go", in("var _ = schedule.UseZones", `"github.com/orrery-scheduler/orrery/internal/schedule"`), "schedule.UseZones"},
 		"words that know the wire":    {"x.go", in("", `"github.com/orrery-scheduler/orrery/proto"`), ". may not import github.com/orrery-scheduler/orrery/proto"},
