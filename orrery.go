@@ -588,6 +588,9 @@ const (
 // Candidate is an alive member, as seen by Choose. See [placement.Candidate].
 type Candidate = placement.Candidate
 
+// Features is a set of things that work may need of a member's release. See [placement.Features].
+type Features = placement.Features
+
 // Confinement is where, and as whom, the scope of a job lets it run. See [placement.Confinement].
 type Confinement = placement.Confinement
 

@@ -309,6 +309,9 @@ func (d *Dispatcher) lead(m LeadershipGained) {
 	}
 	d.env.Send(Address{Actor: RosterName}, RosterWanted{ReplyTo: DispatcherName})
 	d.lines.mustRead, d.watches.stale, d.holds.stored = m.Lined, m.Watches, m.Holds
+	for _, h := range m.Tests.GetTestHolds() {
+		d.testHolds(h)
+	}
 	d.readOpen(0)
 	d.armTick()
 	d.stopCollect = d.env.After(d.config.HeartbeatEvery, collected{d.term})
@@ -409,6 +412,7 @@ func (d *Dispatcher) tick() {
 	d.checkUnplaced()
 	d.checkBoots()
 	d.checkLines()
+	d.expireTestHolds()
 	d.checkWatches()
 	if d.ready.firstWaiting != 0 {
 		d.sweep(d.ready.firstWaiting)

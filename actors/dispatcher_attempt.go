@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -29,7 +30,8 @@ type attempt struct {
 	execution *orrerypb.ExecutionRecord
 	record    *orrerypb.JobRecord
 	job       *orrery.Job
-	item      *orrerypb.Item // nil: its slot has none
+	item      *orrerypb.Item  // nil: its slot has none
+	needs     orrery.Features // as in [store.JobExecution]
 
 	cost         int  // processCost until more is known
 	assignedHere bool // assigned under this leadership: no other leader has sent it
@@ -108,7 +110,7 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 			d.markLost(a, orrery.ReasonRefused)
 		}
 		return
-	case !m.knowsParams && d.catalog.Scope(a.job.Scope()) != nil: // its scope was defined since, which this member would ignore
+	case d.tooOld(m, a): // an older leader has placed it, or its scope or a job after it was defined since
 		d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(orrery.ReasonRefused), Incarnation: a.incarnation})
 		return
 	case a.offer != 0, a.id.N == 1 && !a.alone && d.offers.unanswered[a.id.Execution] > 0:
@@ -132,6 +134,16 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 		return
 	}
 	d.sendRun(a, m, nil)
+}
+
+// tooOld reports whether a member lacks a feature that an attempt needs.
+func (d *Dispatcher) tooOld(m *member, a *attempt) bool {
+	if m.missing == 0 {
+		return false
+	}
+	p := d.catalog.Placement(a.job, d.config)
+	p.Needs |= a.needs
+	return placement.Unmet(p, m.candidate()) != 0
 }
 
 // secretsRead sends an attempt that needs secrets. Each repetition uses their current values.
@@ -186,7 +198,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		ArchivesOutput: d.archives && a.job.History != orrery.NoHistory,
 	}
 	run.Index, run.Total = store.PositionOf(x, a.id.Slot, a.item)
-	if m.knowsParams { // 1.0.0 does not know Legacy; older members read the options as they were meant
+	if m.missing&placement.Params == 0 { // 1.0.0 does not know Legacy; older members read the options as they were meant
 		run = wire.TranslateLegacy(run)
 	}
 	d.send(m, run)
@@ -330,7 +342,7 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 		return
 	}
 	a.refused = true
-	if m := d.member(a.member); a.cancelling == "" && (a.job == nil || d.catalog.Confinement(a.job).Admits(m.candidate()) && d.takes(m, a.job)) { // otherwise the refusal was justified
+	if m := d.member(a.member); a.cancelling == "" && (a.job == nil || d.catalog.Confinement(a.job).Admits(m.candidate()) && d.takes(m, a.job) && !d.tooOld(m, a)) { // otherwise the refusal was justified
 		m.refused, m.refusedAt = true, d.env.Boot()
 	}
 	d.markLost(a, orrery.ReasonRefused)

@@ -89,7 +89,9 @@ func (d *Dispatcher) forecastCall(due store.DueJob) {
 		return
 	}
 	key += job.Scope()
-	for _, name := range d.catalog.Placement(job, d.config).Choose(f.candidates, placementKey(due)) {
+	p := d.catalog.Placement(job, d.config)
+	p.Needs |= due.Needs
+	for _, name := range p.Choose(f.candidates, placementKey(due)) {
 		c := &f.candidates[slices.IndexFunc(f.candidates, func(c orrery.Candidate) bool { return c.Member == name })]
 		c.Running += d.member(name).charge(callCost)
 		if f.calls[name] == nil {

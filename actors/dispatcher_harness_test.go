@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -204,6 +205,7 @@ func (k *dispatcherHarness) triggerJob(name string) orrery.ExecutionID {
 func (k *dispatcherHarness) lead() {
 	gained := LeadershipGained{Term: k.term, Wall: k.wall, Boot: k.boot, Config: k.state.Config(), Version: k.state.Meta().GetVersion(), Silence: k.state.Silence(k.wall)}
 	gained.Lined, gained.Watches = k.state.Pending()
+	gained.Tests = &orrerypb.StateMeta{TestHolds: k.state.Meta().GetTestHolds()}
 	k.give(gained, CatalogChanged{k.state.Catalog()})
 	k.settle()
 }
@@ -228,7 +230,7 @@ func (k *dispatcherHarness) heartbeat(name string) *orrerypb.Heartbeat {
 	k.seqs[name]++
 	h := &orrerypb.Heartbeat{
 		Member: name, Incarnation: k.incarnationOf(name), Term: k.term, Session: k.session[name], Seq: k.seqs[name],
-		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name], KnowsParams: true, KnowsItems: true, Resources: k.has[name], RunAs: k.runAs[name],
+		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name], KnowsParams: true, KnowsItems: true, Features: uint64(placement.FeaturesOf(placement.ThisRelease)), Resources: k.has[name], RunAs: k.runAs[name],
 	}
 	h.Inventory, h.Lineage, h.AcceptsOffers = h.GetSession() == 0, k.lineage[name], k.offers
 	h.Lags, h.Admission = slices.Contains(k.lagging, name), k.listed(name).Remote.Admission

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -68,7 +69,7 @@ func (d *Dispatcher) mirror(je store.JobExecution) {
 			a.markedOrphan, a.leaseEnd = true, d.member(a.member).deadline
 		}
 		d.setOrphan(a, a.orphan || a.markedOrphan)
-		a.restartable = restartable(*a.job, a.id.N)
+		a.restartable, a.needs = restartable(*a.job, a.id.N), je.Needs
 		d.running[orrery.UID(x.GetUid())]++
 		if reason := x.GetCancelling(); reason != "" {
 			a.cancelling = orrery.Reason(reason)
@@ -196,6 +197,10 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			d.leaveLine(execution)
 		case store.EventFileSeen:
 			d.fileSeen(execution, store.TurnOf(e.GetRank(), execution))
+		case placement.EventTestHolds:
+			d.testHolds(e.GetTestHold())
+		case placement.EventTestReleased:
+			d.testReleased(e.GetTestHold())
 		case store.EventWatchesChanged:
 			d.watches.stale = true
 		case store.EventJobPut:

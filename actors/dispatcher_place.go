@@ -87,7 +87,7 @@ func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 func (m *member) candidate() orrery.Candidate {
 	return orrery.Candidate{
 		Member: m.name, Tags: m.roster.Tags, Running: m.load + m.reserved,
-		Slots: m.capacity, Executors: m.executors, Has: m.resources, NoParams: !m.knowsParams, NoItems: !m.knowsItems,
+		Slots: m.capacity, Executors: m.executors, Has: m.resources, Missing: m.missing,
 		RunAs: m.runAs, TagsLost: m.tagsLost(), Remote: m.roster.Remote,
 	}
 }
@@ -281,6 +281,7 @@ func (d *Dispatcher) endSweep() {
 func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candidate) bool {
 	x := je.Execution
 	p := d.catalog.Placement(&je.Definition.Job, d.config)
+	p.Needs |= je.Needs
 	if d.awaitsWorker(p) {
 		return false
 	}

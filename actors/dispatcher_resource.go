@@ -38,6 +38,7 @@ type lines struct {
 	starved  orrery.ExecutionID // the run that was overtaken for overtakenFor, and for which everything is kept; 0: none
 	mustRead bool               // some waiting executions predate this leadership, and have not been read
 	reading  bool               // those executions are being read, or have been
+	tests    []testHold         // of test runs
 	leaked   []map[string]int64 // only for KnobHoldInBackoff
 }
 
@@ -46,8 +47,9 @@ type line struct {
 	shape    string
 	def      *store.Definition // of any of them
 	home     fileHome
-	waiters  []waiter      // by turn
-	lackedAt time.Duration // by Boot; when its head last lacked a resource of the cluster
+	needs    orrery.Features // as in [store.JobExecution]
+	waiters  []waiter        // by turn
+	lackedAt time.Duration   // by Boot; when its head last lacked a resource of the cluster
 }
 
 type waiter struct {
@@ -100,11 +102,14 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 	}
 	job := &je.Definition.Job
 	shape := fmt.Sprintf("%v %q %q %v %d %d %t %t", job.Uses, job.Tags, job.Executor, homeOf(x), job.Targets, job.Compat, job.TakesParams(), job.Each.IsZero())
+	if needs := job.Placement(d.config).Needs | je.Needs; needs != 0 {
+		shape += fmt.Sprintf(" %d", needs)
+	}
 	if scope := job.Scope(); scope != "" { // it may be defined at any time
 		shape += fmt.Sprintf(" %q %q", scope, job.ExecutorConfig["su"])
 	}
 	if l.byShape[shape] == nil {
-		l.byShape[shape] = &line{shape: shape, def: je.Definition, home: homeOf(x), lackedAt: math.MinInt64}
+		l.byShape[shape] = &line{shape: shape, def: je.Definition, home: homeOf(x), needs: je.Needs, lackedAt: math.MinInt64}
 	}
 	line := l.byShape[shape]
 	line.waiters = slices.Insert(line.waiters, line.find(turnOf(x)), waiterOf(x))
@@ -246,7 +251,7 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 	}
 	for _, r := range d.retries {
 		if d.placeable(r) && len(d.catalog.Uses(&r.read.Definition.Job)) > 0 {
-			heads = append(heads, head{waiterOf(r.read.Execution), &line{def: r.read.Definition}, r})
+			heads = append(heads, head{waiterOf(r.read.Execution), &line{def: r.read.Definition, needs: r.read.Needs}, r})
 		}
 	}
 	if heads == nil || d.phase != dispatcherPlacing {
@@ -263,7 +268,7 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 
 func compareHeads(a, b head) int { return cmp.Compare(a.turn, b.turn) }
 
-// countUsed adds up what attempts and grants use. The cluster's resources count once for an execution, or for each item.
+// countUsed adds up what attempts, grants and test runs use. The cluster's resources count once for an execution, or for each item.
 func (r *round) countUsed() {
 	byMember := map[string]map[string]int64{}
 	for i := range r.candidates {
@@ -291,6 +296,9 @@ func (r *round) countUsed() {
 				count(id, p.place.GetMember(), &g.def.Job)
 			}
 		}
+	}
+	for _, t := range r.d.lines.tests {
+		addTo(r.used, t.hold.GetUses())
 	}
 	for _, uses := range r.d.lines.leaked {
 		addTo(r.used, uses)
@@ -385,9 +393,16 @@ func (r *round) lacks(id orrery.ExecutionID, uses map[string]int64) (names []str
 	return names, ofCluster, keeps
 }
 
+// placement returns where a run may start.
+func (r *round) placement(h head) orrery.Placement {
+	p := r.d.placementInLine(&h.line.def.Job)
+	p.Needs |= h.line.needs
+	return p
+}
+
 // hasMember reports whether some member could run a run if it had room. Otherwise that is what the run waits for.
 func (r *round) hasMember(h head) bool {
-	p := r.d.placementInLine(&h.line.def.Job)
+	p := r.placement(h)
 	return slices.ContainsFunc(h.line.home.choose(r.candidates, p), p.Suits)
 }
 
@@ -401,7 +416,7 @@ func (r *round) someFree(name string) bool {
 // run it.
 func (r *round) choose(h head) (members []string, fits bool) {
 	const short = math.MaxInt32 // more than any load
-	p := r.d.placementInLine(&h.line.def.Job)
+	p := r.placement(h)
 	var ranked []orrery.Candidate
 	for _, c := range h.line.home.choose(r.candidates, p) {
 		if p.Suits(c) {

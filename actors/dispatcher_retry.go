@@ -175,7 +175,7 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 	for i := range matching {
 		matching[i].Remote = orrery.Remote{} // checked with the tags, which one lacks
 	}
-	one := orrery.Placement{Executor: p.Executor, Params: p.Params, Items: p.Items, Confinement: p.Confinement} // a tag's count is for all slots together
+	one := orrery.Placement{Executor: p.Executor, Needs: p.Needs | r.read.Needs, Params: p.Params, Items: p.Items, Confinement: p.Confinement} // a tag's count is for all slots together
 	switch {
 	case d.staysOnMember(r):
 		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member != before })
@@ -263,7 +263,9 @@ func (d *Dispatcher) awaitMembers(retries []*retry, candidates []orrery.Candidat
 			continue
 		}
 		c, ok := present[r.record.GetMember()]
-		if ok && d.placement(&r.read.Definition.Job).Suits(c) {
+		p := d.placement(&r.read.Definition.Job)
+		p.Needs |= r.read.Needs
+		if ok && p.Suits(c) {
 			r.since = 0
 		} else {
 			r.since = cmp.Or(r.since, d.env.Boot())

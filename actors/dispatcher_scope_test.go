@@ -46,7 +46,7 @@ func TestAnOlderMemberIsNotSentAnAttemptOfANewScope(t *testing.T) {
 	k.trigger()
 	k.trigger() // beyond its two slots
 	older := k.heartbeat("m1")
-	older.KnowsParams = false
+	older.KnowsParams, older.Features = false, 0
 	k.give(older)
 	k.defineShop(orrery.AnyUser)
 	k.forget()

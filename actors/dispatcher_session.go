@@ -45,10 +45,9 @@ type member struct {
 	executors    []string
 	runAs        string
 	resources    map[string]int64
-	knowsParams  bool
-	knowsItems   bool
-	server       bool   // by its heartbeats
-	applyVersion uint32 // version of Apply, for servers
+	missing      orrery.Features // what its release cannot run
+	server       bool            // by its heartbeats
+	applyVersion uint32          // version of Apply, for servers
 	clock        memberClock
 
 	watches  *orrerypb.Watches // nil: none were handed out to it yet

@@ -153,9 +153,7 @@ func TestAnItemWhoseAssignFailedIsPlacedAgain(t *testing.T) {
 
 func TestAnOlderMemberGetsNoItems(t *testing.T) {
 	k := resourceHarness(t, nil, "m1", "m2")
-	older := k.heartbeat("m1")
-	older.KnowsItems = false
-	k.give(older)
+	k.downgrade("m1")
 	k.put(orrery.Job{Each: orrery.Each{Shards: 4}})
 	k.trigger()
 	for _, r := range k.wantSent("job 0/4", "job 1/4") {

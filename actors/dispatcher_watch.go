@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -26,14 +27,15 @@ type watches struct {
 // listeners is how many members listen to a broker, so that messages still arrive when one fails.
 const listeners = 2
 
-// MemberReported is emitted by the leader when a member's heartbeats report other resources, users or
+// MemberReported is emitted by the leader when a member's heartbeats report other resources, users, features or
 // problems than before. The maps must not be modified.
 type MemberReported struct {
 	Member        string
 	Resources     map[string]int64
 	WatchProblems map[string]string // by job
 	RunAs         string
-	NoParams      bool // see [orrery.Candidate]
+	NoParams      bool            // see [orrery.Candidate]
+	Missing       orrery.Features // likewise
 }
 
 // Unwatched is emitted by the leader when it hands out the watches. It has the jobs whose triggers no member can watch.
@@ -69,7 +71,7 @@ func (d *Dispatcher) handOutWatches() {
 	var unwatched []string
 	for _, w := range d.watches.all {
 		p := d.placement(&w.Job)
-		p.Targets, p.Params = orrery.TargetsAll, true // older members have no Watcher
+		p.Targets, p.Needs = orrery.TargetsAll, p.Needs|placement.Triggers
 		names := p.Choose(candidates, 0)
 		ofBroker := w.Watch.GetTrigger().GetKind() != orrery.TriggerFile
 		if ofBroker && !d.env.Knob(KnobBrokerToWorker) { // a listener has the broker's secrets, and can invent messages
@@ -101,13 +103,12 @@ func confined(w store.Watched, c *orrery.Confinement) store.Watched {
 	return w
 }
 
-// handleReport handles what a heartbeat says about a member's resources, users and watches.
+// handleReport handles what a heartbeat says about a member's resources, users, features and watches.
 func (d *Dispatcher) handleReport(m *member, h *orrerypb.Heartbeat) {
-	m.knowsItems = h.GetKnowsItems()
-	problems := m.ownProblems(h.GetWatchProblems())
-	if m.knowsParams = h.GetKnowsParams(); !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, problems) || m.runAs != h.GetRunAs() {
-		m.resources, m.problems, m.runAs = h.GetResources(), problems, h.GetRunAs()
-		d.env.Emit(MemberReported{m.name, m.resources, m.problems, m.runAs, !m.knowsParams})
+	problems, missing := m.ownProblems(h.GetWatchProblems()), placement.Missing(wire.OfferedFeatures(h))
+	if m.missing != missing || !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, problems) || m.runAs != h.GetRunAs() {
+		m.resources, m.problems, m.runAs, m.missing = h.GetResources(), problems, h.GetRunAs(), missing
+		d.env.Emit(MemberReported{m.name, m.resources, m.problems, m.runAs, missing&placement.Params != 0, missing})
 	}
 	list := m.watches
 	if w := d.watches; len(w.all) == 0 && !w.stale && w.ref == 0 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -367,6 +368,9 @@ func (x *Executor) heartbeat() {
 		Lags:          x.lag.lags,
 		PreparesCalls: x.boot.PreparesCalls,
 		DenseCalls:    x.boot.DenseCalls,
+	}
+	if h.KnowsParams && h.KnowsItems { // older leaders read only these two
+		h.Features = uint64(placement.FeaturesOf(placement.ThisRelease))
 	}
 	if x.draining {
 		h.Executors = noExecutor

@@ -329,7 +329,7 @@ func versionWanted(r *orrerypb.Request) bool {
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
 	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_CancelBooking,
-		*orrerypb.Request_SetArchive, *orrerypb.Request_FlushArchive, *orrerypb.Request_WriteWorker,
+		*orrerypb.Request_SetArchive, *orrerypb.Request_FlushArchive, *orrerypb.Request_WriteWorker, *orrerypb.Request_HoldForTest,
 		*orrerypb.Request_Detach, *orrerypb.Request_Repair, *orrerypb.Request_Release, *orrerypb.Request_Acknowledge, *orrerypb.Request_Note, *orrerypb.Request_WriteToken:
 		return true
 	}
@@ -376,6 +376,9 @@ func (g *Gateway) versionRead(m VersionRead) {
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Release:
 		command.Body = &orrerypb.Command_Release{Release: b.Release}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_HoldForTest:
+		command.Body = &orrerypb.Command_HoldForTest{HoldForTest: b.HoldForTest}
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Acknowledge:
 		command.Body = &orrerypb.Command_Acknowledge{Acknowledge: b.Acknowledge}

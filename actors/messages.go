@@ -33,6 +33,9 @@ type LeadershipGained struct {
 	Holds          bool // see [store.State.HasHolds]
 	Archives       bool // the cluster has an archive
 
+	// Tests has only the holds of test runs; nil: there are none.
+	Tests *orrerypb.StateMeta
+
 	// Report has the [store.State.DroppedWrites] for the command that raises the version; nil: there are none. A list here
 	// would keep programs from comparing two messages.
 	Report *orrerypb.RaiseVersion
@@ -509,6 +512,6 @@ func Kinds() []any {
 		HandingOver{},
 
 		// Handlers of proposals.
-		assignsProposed{}, holdsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{}, markProposed{},
+		assignsProposed{}, holdsProposed{}, expiryProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{}, markProposed{},
 	}, append(watcherKinds(), archiverKinds()...)...)
 }

@@ -549,11 +549,13 @@ func (s *Scheduler) dueItem(due store.DueJob, schedule *orrery.Schedule, decisio
 	if s.env.Knob(KnobForgetDue) {
 		decision.Fires = nil
 	}
+	where := s.catalog.Placement(job, config)
+	where.Needs |= due.Needs
 	return DueItem{
 		Item: &orrerypb.FireItem{
 			Uid: record.GetUid(), Version: record.GetVersion(), Decision: decisionOrNil(decision),
 		},
-		Placement: s.catalog.Placement(job, config),
+		Placement: where,
 		Priority:  job.Priority,
 		Start:     len(decision.Fires) > 0 && startsAtOnce(s.catalog, due),
 		Key:       placementKey(due),

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -286,6 +287,9 @@ func (s *Store) activate(names []string) {
 		Version:  meta.GetVersion(),
 	}
 	gained.Lined, gained.Watches = s.state.Pending()
+	if holds := meta.GetTestHolds(); len(holds) > 0 {
+		gained.Tests = &orrerypb.StateMeta{TestHolds: holds}
+	}
 	gained.Holds, gained.Archives = s.state.HasHolds(), meta.GetArchive().GetLocation() != nil
 	if dropped := s.state.DroppedWrites(); len(dropped) > 0 {
 		gained.Report = &orrerypb.RaiseVersion{Dropped: dropped}
@@ -415,6 +419,8 @@ var interests = map[string][]string{
 	store.EventSlow:                {NotifierName},
 	store.EventBookingsDue:         {SchedulerName},
 	store.EventWatchesChanged:      {DispatcherName},
+	placement.EventTestHolds:       {DispatcherName},
+	placement.EventTestReleased:    {DispatcherName},
 	store.EventOutboxAdded:         {ChainName},
 	store.EventNotificationDropped: {NotifierName},
 }

@@ -116,6 +116,8 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.setHolds(body.Holds)
 	case *orrerypb.Command_Release:
 		answer = c.force(body.Release)
+	case *orrerypb.Command_HoldForTest:
+		answer = c.holdForTest(body.HoldForTest)
 	case *orrerypb.Command_Acknowledge:
 		answer = c.acknowledge(body.Acknowledge)
 	case *orrerypb.Command_SetArchive:

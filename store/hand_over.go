@@ -8,6 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -15,15 +17,23 @@ import (
 // sealed. RunAttempt says which results are secret, and each slot keeps its Handed until the execution closes.
 
 // handOver returns what the jobs after an execution need from its attempts, or nil if there are none.
-func (c *transaction) handOver(x *execution) (h *orrerypb.HandOver) {
+func (c *transaction) handOver(x *execution) *orrerypb.HandOver {
 	if !c.raisedTo(versionHandOver) {
 		return nil
 	}
+	var children []*job
 	for _, uid := range dependentIDs(c.t, x.JobName) {
+		children = append(children, c.job(uid))
+	}
+	return c.s.handOverTo(children, x)
+}
+
+// handOverTo is handOver for given jobs.
+func (s *State) handOverTo(children []*job, x *execution) (h *orrerypb.HandOver) {
+	for _, child := range children {
 		h = cmp.Or(h, &orrerypb.HandOver{})
-		child := c.job(uid)
 		h.List = h.List || orrery.TakesList(child.def.Job, x.JobName) && !x.fansOut() && !runsOnSeveral(x.def, x.ExecutionRecord)
-		if c.getsSecretsOf(child, x.Scope) {
+		if s.getsSecretsOf(child, x.Scope) {
 			h.Secret = append(h.Secret, child.def.Job.SecretResults(x.JobName)...)
 		}
 	}
@@ -31,6 +41,49 @@ func (c *transaction) handOver(x *execution) (h *orrerypb.HandOver) {
 		h.Secret = slices.Compact(slices.Sorted(slices.Values(h.Secret)))
 	}
 	return h
+}
+
+// chainNeeds returns what the jobs before and after an open execution need of its members. Until it has slots, the
+// current dependents count.
+func (s *State) chainNeeds(t *tx, x *orrerypb.ExecutionRecord, def *Definition) orrery.Features {
+	needs := wire.ParentFeatures(x, &def.Job) | featuresOf(x.HandOver, def)
+	if !x.Ready || s.meta.Version < versionHandOver || s.kv.count(edgeSpace) == 0 {
+		return needs
+	}
+	for _, uid := range dependentIDs(t, x.JobName) {
+		state := loadJob(t, uid)
+		child := &job{JobState: state, def: s.definition(t, uid, state.Version)}
+		t.spend(workOfDefinition)
+		needs |= featuresOf(s.handOverTo([]*job{child}, &execution{ExecutionRecord: x, def: def}), def)
+	}
+	return needs
+}
+
+// workOfDefinition is about what it costs a query to parse a definition, and to look at its parameters.
+const workOfDefinition = 50
+
+// featuresOf returns what a member needs to hand on the results of a job. h may be nil.
+func featuresOf(h *orrerypb.HandOver, def *Definition) (needs orrery.Features) {
+	if h != nil {
+		needs |= placement.WholeHandOver
+	}
+	if h.GetList() {
+		needs |= placement.ListResults
+	}
+	for _, path := range h.GetSecret() {
+		if _, passesOn := def.Job.Params[path]; !passesOn { // then the value comes from the chain's first run
+			needs |= placement.SecretResults
+		}
+	}
+	return needs
+}
+
+// nextNeeds is chainNeeds for the next execution of a job.
+func (s *State) nextNeeds(t *tx, j *orrerypb.JobState) orrery.Features {
+	if s.kv.count(edgeSpace) == 0 {
+		return 0
+	}
+	return s.chainNeeds(t, &orrerypb.ExecutionRecord{JobName: j.Name, Scope: j.Scope, Ready: true}, s.definition(t, j.Uid, j.Version))
 }
 
 // keepHanded keeps what the result of a slot's attempt has for the jobs after it.
@@ -131,15 +184,15 @@ func MarkedResults(old *orrerypb.ExecutionRecord, given *orrerypb.Repair) (resul
 
 // getsSecretsOf reports whether secret values from a scope reach a job. They do not enter another defined scope, whose
 // writers could have their job print them.
-func (c *transaction) getsSecretsOf(j *job, scope string) bool {
-	return j.Scope == scope || c.s.catalog.Scope(j.Scope) == nil
+func (s *State) getsSecretsOf(j *job, scope string) bool {
+	return j.Scope == scope || s.catalog.Scope(j.Scope) == nil
 }
 
 // receive returns what a job gets of its parents.
 func (c *transaction) receive(j *job, parents []*orrerypb.Parent) []*orrerypb.Parent {
 	parents = c.currentParents(j, parents)
 	for i, p := range parents {
-		if p.Sealed != nil && !c.getsSecretsOf(j, p.Sealed.Scope) {
+		if p.Sealed != nil && !c.s.getsSecretsOf(j, p.Sealed.Scope) {
 			parents[i] = proto.CloneOf(p)
 			parents[i].Sealed = nil
 		}

@@ -135,6 +135,9 @@ func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
 			}
 		}
 	}
+	if req.GetFormer() { // as explanations ask
+		view.Needs = uint64(q.s.nextNeeds(q.t, view.State))
+	}
 	r.Jobs = []*orrerypb.JobView{view}
 	return nil
 }

@@ -34,7 +34,7 @@ func (s *State) Due(now time.Time, limit int) (due []DueJob, next time.Time) {
 func (s *State) dueJob(t *tx, uid uint64) DueJob {
 	j := loadJob(t, uid)
 	d := s.nextDue(t, j)
-	return DueJob{Definition: d.Definition, Record: d.Record, Head: d.Head, Open: int(j.Open), State: d.State}
+	return DueJob{Definition: d.Definition, Record: d.Record, Head: d.Head, Open: int(j.Open), State: d.State, Needs: s.nextNeeds(t, j)}
 }
 
 // lacksHead reports whether a job without a next due time should have one: the job was written while the
@@ -183,7 +183,7 @@ func (s *State) jobExecution(t *tx, x *orrerypb.ExecutionRecord) JobExecution {
 	if def == nil {
 		return JobExecution{Execution: x}
 	}
-	return JobExecution{Execution: x, Job: def.Record, Definition: def}
+	return JobExecution{Execution: x, Job: def.Record, Definition: def, Needs: s.chainNeeds(t, x, def)}
 }
 
 // Outbox returns up to limit chain decisions that are due, by parent.
@@ -249,6 +249,7 @@ type DueJob struct {
 	Head        time.Time
 	Open        int                // executions not closed
 	State       *orrerypb.JobState // as in NextDue
+	Needs       orrery.Features    // as in JobExecution
 }
 
 // NextDue is the head of a job, and what it was computed from.
@@ -313,6 +314,8 @@ type JobExecution struct {
 	*Definition
 
 	Some *SomeSlots // nil: Execution has all its slots
+
+	Needs orrery.Features // of its members, for the jobs before and after it
 }
 
 // SomeSlots are those slots of an execution that were asked for.

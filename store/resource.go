@@ -12,7 +12,7 @@ import (
 
 // The leader's Dispatcher decides who gets resources. The state indexes who holds and who wants them,
 // and refuses an assignment beyond the capacity of a cluster resource, even if a leader proposes it.
-// Both indices are derived from the executions, so nothing can leak.
+// Both indices are derived from the executions, so nothing can leak. Test runs hold resources too: see test_hold.go.
 //
 // A scope's quota of runs is one more resource of the cluster, under the name [orrery.RunsResource].
 
@@ -95,7 +95,7 @@ func (c *transaction) fits(x *execution) bool {
 		return true
 	}
 	for name, n := range usesOf(x.ExecutionRecord, x.def) {
-		if capacity, ok := c.s.catalog.Capacity(name); ok && held(c.t, name)+n > capacity {
+		if capacity, ok := c.s.catalog.Capacity(name); ok && inUse(c.t, c.meta, name)+n > capacity {
 			return c.s.knobs["ignore-capacity"]
 		}
 	}
@@ -157,7 +157,7 @@ func (q query) resourceUse(req *orrerypb.ResourceUseRequest, r *orrerypb.Respons
 			r.Resources = append(r.Resources, &orrerypb.ResourceUse{Name: name})
 			continue
 		}
-		use := &orrerypb.ResourceUse{Name: name, Used: held(q.t, name)}
+		use := &orrerypb.ResourceUse{Name: name, Used: inUse(q.t, q.s.meta, name)}
 		use.Capacity, use.Cluster = q.s.catalog.Capacity(name)
 		q.t.scan(holdsPrefix(name), "", func(key, amount string) bool {
 			if use.Holding++; use.Holding <= jobsShown {
@@ -165,6 +165,7 @@ func (q query) resourceUse(req *orrerypb.ResourceUseRequest, r *orrerypb.Respons
 			}
 			return true
 		})
+		q.addTestHolders(use)
 		q.t.scan(wantsPrefix(name), "", func(key, amount string) bool {
 			if use.Waiting++; use.Waiting <= jobsShown {
 				use.Waiters = append(use.Waiters, q.resourceUser(key, amount))

@@ -127,7 +127,7 @@ func rootValues(x *execution) *orrerypb.Values {
 
 // inherit returns what a job gets of a root's values.
 func (c *transaction) inherit(j *job, values *orrerypb.Values) *orrerypb.Values {
-	if len(values.GetSealed()) > 0 && !c.getsSecretsOf(j, values.Scope) {
+	if len(values.GetSealed()) > 0 && !c.s.getsSecretsOf(j, values.Scope) {
 		return &orrerypb.Values{Plain: values.Plain}
 	}
 	return values

@@ -293,6 +293,8 @@ func fieldsNeed(c *orrerypb.Command) uint32 {
 		return versionOrphans
 	case *orrerypb.Command_Holds, *orrerypb.Command_Release:
 		return versionGate
+	case *orrerypb.Command_HoldForTest:
+		return versionTestHolds
 	case *orrerypb.Command_Acknowledge:
 		return versionAcknowledge
 	case *orrerypb.Command_RerunEarly:

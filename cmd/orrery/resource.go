@@ -79,6 +79,9 @@ func resourceQueueCommand() *cobra.Command {
 		}, func(u api.Usage) printer.Table {
 			t := printer.Table{Columns: []string{"STATE", "EXECUTION", "JOB", "AMOUNT"}}
 			for _, claim := range u.Holders {
+				if claim.Test {
+					claim.Execution = "test run"
+				}
 				t.Add("holding", claim.Execution, claim.Job, claim.Amount)
 			}
 			for _, claim := range u.Waiting {

@@ -275,7 +275,7 @@ func (j Job) SameWork(other Job) bool {
 // Placement returns where the job runs. With CompatDkron or cfg.DkronPlacement, a job without items
 // whose tags give no count runs on every matching member.
 func (j Job) Placement(cfg ClusterConfig) placement.Placement {
-	p := placement.Placement{Tags: j.Tags, Targets: j.Targets, Executor: j.Executor, Uses: j.Uses, Params: j.TakesParams(), Items: !j.Each.IsZero(), Scope: j.Scope()}
+	p := placement.Placement{Tags: j.Tags, Targets: j.Targets, Executor: j.Executor, Uses: j.Uses, Needs: j.needs(), Params: j.TakesParams(), Items: !j.Each.IsZero(), Scope: j.Scope()}
 	if !p.Items && placement.AskedCount(p.Tags) == 0 && (cfg.DkronPlacement && j.Compat != schedule.CompatNone || j.asDkron(cfg)) {
 		p.Targets = placement.TargetsAll
 	}

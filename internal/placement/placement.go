@@ -16,6 +16,7 @@ type Placement struct {
 	Executor string // a member must offer it; "": any member
 
 	Uses   map[string]int64 // what it needs of each member; the caller removes the cluster's resources
+	Needs  Features         // of a member's release, besides the following two
 	Params bool             // a member must know parameters
 	Items  bool             // a member must know items
 
@@ -50,6 +51,7 @@ type Candidate struct {
 	Lags      bool     // it is overloaded, and is chosen after all others with a free slot
 
 	Has, Used map[string]int64 // its resources other than slots
+	Missing   Features         // what its release cannot run, besides the following two
 	NoParams  bool             // it is of a release that knows no parameters, and no scopes
 	NoItems   bool             // it is of a release that knows no items
 
@@ -106,7 +108,7 @@ func (p Placement) Suits(c Candidate) bool {
 // part of the work, which waits there for a slot.
 //
 // Otherwise it returns Count of the matching candidates, or all if fewer match: those that do not
-// lag, then those with the fewest running attempts, with ties broken by key. All must have a free
+// lag and lack no feature that the work prefers, then those with the fewest running attempts, with ties broken by key. All must have a free
 // slot: an execution waits for a busy cluster, and never runs on fewer members because of load.
 // Members to avoid are chosen only if no other matches, busy or not.
 //
@@ -158,7 +160,7 @@ func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []strin
 		case p.full(c) || chosen != nil && c.Running > best.running && !best.lags:
 			continue
 		}
-		r := ranked{member: c.Member, lags: c.Lags, running: c.Running, draw: execution.MixText(key, c.Member)}
+		r := ranked{member: c.Member, lags: p.comesLast(c), running: c.Running, draw: execution.MixText(key, c.Member)}
 		if chosen == nil {
 			chosen = make([]string, 1)
 		} else if best.compare(r) < 0 {
@@ -190,7 +192,7 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 		}
 		matching = append(matching, ranked{
 			member:  c.Member,
-			lags:    c.Lags,
+			lags:    p.comesLast(&c),
 			running: c.Running,
 			draw:    execution.MixText(key, c.Member),
 			full:    p.full(&c),
@@ -203,7 +205,7 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 
 // able reports whether a member could do the work if it were idle.
 func (p Placement) able(c *Candidate) bool {
-	return c.Remote.Takes(p) && c.offers(p.Executor) && !(p.Params && c.NoParams) && !(p.Items && c.NoItems) &&
+	return c.Remote.Takes(p) && c.offers(p.Executor) && p.unmet(c) == 0 &&
 		(len(p.Uses) == 0 || p.exceeds(c) == "") && (p.Confinement == nil || p.Confinement.Admits(*c))
 }
 

@@ -25,7 +25,7 @@ const (
 	MissingTag                   // it lacks a tag of the job
 	OutOfScope                   // the job's Confinement does not admit it
 	MissingExecutor              // it does not offer the executor
-	TooOld                       // its release knows no parameters
+	TooOld                       // its release lacks a feature that the work needs
 	TooSmall                     // it has less of a resource than the job uses, even when idle
 	Draining                     // it gets no new work
 	Full                         // it has too little of a resource free, slots included
@@ -95,6 +95,9 @@ func ShortfallOf(p Placement, candidates []Candidate) Shortfall {
 	}
 	first := slices.MinFunc(offer, func(a, b Candidate) int { return strings.Compare(a.Member, b.Member) })
 	if offer = slices.DeleteFunc(offer, func(c Candidate) bool { return !p.able(&c) }); len(offer) == 0 {
+		if upgrades := Upgrades(p, match); upgrades != "" {
+			return Shortfall{Kind: TooOld, Summary: "no matching member can run it: " + upgrades}
+		}
 		o := ObstacleOf(p, first)
 		return Shortfall{Kind: o.Kind, Summary: "no matching member can run it: " + first.Member + " " + o.Phrase}
 	}
@@ -132,10 +135,8 @@ func ObstacleOf(p Placement, c Candidate) Obstacle {
 		return Obstacle{NotNamed, c.Remote.against(p)}
 	case !c.offers(p.Executor):
 		return Obstacle{MissingExecutor, "lacks the executor " + check.Shorten(p.Executor)}
-	case p.Params && c.NoParams:
-		return Obstacle{TooOld, "must be upgraded to run jobs with parameters"}
-	case p.Items && c.NoItems:
-		return Obstacle{TooOld, "must be upgraded to run jobs with each"}
+	case p.unmet(&c) != 0:
+		return Obstacle{TooOld, upgradePhrase(p.unmet(&c))}
 	case short != "":
 		has, _ := c.amounts(short)
 		return Obstacle{TooSmall, "has " + FormatAmount(short, has) + " of " + short + ", and the job uses " + FormatAmount(short, p.Uses[short])}

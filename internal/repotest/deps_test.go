@@ -43,8 +43,8 @@ var mayImport = map[string][]string{
 		"internal/placement", "internal/job", "internal/pause", "internal/access"},
 
 	"proto/orrerypb":         {},
-	"proto":                  {".", "proto/orrerypb"},
-	"store":                  {".", "internal/attention", "internal/gate", "internal/job", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb"},
+	"proto":                  {".", "internal/placement", "proto/orrerypb"},
+	"store":                  {".", "internal/attention", "internal/gate", "internal/job", "internal/placement", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb"},
 	"store/logtest":          {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest":        {".", "proto", "proto/orrerypb", "store"},
 	"actors":                 {".", "internal/job", "internal/message", "internal/placement", "internal/schedule", "proto", "proto/orrerypb", "store"},

@@ -95,6 +95,7 @@ var limits = []struct {
 	{"triggers of a job", "internal/job", "maxTriggers", inNumbers},
 	{"file and broker triggers", "store", "MaxWatches", inNumbers},
 	{"files that match", "cmd/internal/watch", "MaxFiles", inNumbers},
+	{"test runs of one scope that hold", "internal/placement", "MaxTestHolds", inNumbers},
 	{"resources in a cluster", "internal/placement", "MaxResources", inNumbers},
 	{"entries in `uses`", "internal/placement", "maxUses", inNumbers},
 	{"`resources` of a member", "cmd/internal/agent/config", "maxResources", inNumbers},

@@ -2488,6 +2488,7 @@ type Command struct {
 	//	*Command_Seal
 	//	*Command_Archived
 	//	*Command_WriteWorker
+	//	*Command_HoldForTest
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2961,6 +2962,15 @@ func (x *Command) GetWriteWorker() *WriteWorker {
 	return nil
 }
 
+func (x *Command) GetHoldForTest() *HoldForTest {
+	if x != nil {
+		if x, ok := x.Body.(*Command_HoldForTest); ok {
+			return x.HoldForTest
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -3141,6 +3151,10 @@ type Command_WriteWorker struct {
 	WriteWorker *WriteWorker `protobuf:"bytes,260,opt,name=write_worker,json=writeWorker,proto3,oneof"`
 }
 
+type Command_HoldForTest struct {
+	HoldForTest *HoldForTest `protobuf:"bytes,300,opt,name=hold_for_test,json=holdForTest,proto3,oneof"` // version 8
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -3228,6 +3242,8 @@ func (*Command_Seal) isCommand_Body() {}
 func (*Command_Archived) isCommand_Body() {}
 
 func (*Command_WriteWorker) isCommand_Body() {}
+
+func (*Command_HoldForTest) isCommand_Body() {}
 
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
@@ -7312,6 +7328,7 @@ type StateMeta struct {
 	Cut               *HistoryCut            `protobuf:"bytes,150,opt,name=cut,proto3" json:"cut,omitempty"`                                        // version 7: of all jobs
 	UnownedCut        *HistoryCut            `protobuf:"bytes,151,opt,name=unowned_cut,json=unownedCut,proto3" json:"unowned_cut,omitempty"`        // version 7: of jobs that were deleted or had left the scope, and of earlier versions
 	SkippedSeven      bool                   `protobuf:"varint,280,opt,name=skipped_seven,json=skippedSeven,proto3" json:"skipped_seven,omitempty"` // version 8: the state never had version 7
+	TestHolds         []*TestHold            `protobuf:"bytes,300,rep,name=test_holds,json=testHolds,proto3" json:"test_holds,omitempty"`           // version 8: oldest first
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -7582,6 +7599,13 @@ func (x *StateMeta) GetSkippedSeven() bool {
 		return x.SkippedSeven
 	}
 	return false
+}
+
+func (x *StateMeta) GetTestHolds() []*TestHold {
+	if x != nil {
+		return x.TestHolds
+	}
+	return nil
 }
 
 // JobRecord is one version of a job; it never changes.
@@ -11829,16 +11853,17 @@ type Event struct {
 	ForNs         int64                  `protobuf:"varint,20,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"` // backoff_set: how long
 	Count         uint64                 `protobuf:"varint,21,opt,name=count,proto3" json:"count,omitempty"`              // number of records, if one event covers several
 	Notification  uint64                 `protobuf:"varint,22,opt,name=notification,proto3" json:"notification,omitempty"`
-	Rank          uint32                 `protobuf:"varint,23,opt,name=rank,proto3" json:"rank,omitempty"`            // execution_ready
-	Nth           uint32                 `protobuf:"varint,24,opt,name=nth,proto3" json:"nth,omitempty"`              // among the events of its entry, from 0
-	Name          string                 `protobuf:"bytes,25,opt,name=name,proto3" json:"name,omitempty"`             // version 6: of the named definition, or the key of the booking
-	Lined         bool                   `protobuf:"varint,26,opt,name=lined,proto3" json:"lined,omitempty"`          // execution_ready, skipped: it uses resources
-	Date          int32                  `protobuf:"varint,30,opt,name=date,proto3" json:"date,omitempty"`            // version 6: of the execution or promise
-	Backfill      uint64                 `protobuf:"varint,31,opt,name=backfill,proto3" json:"backfill,omitempty"`    // version 6
-	Repairs       uint64                 `protobuf:"varint,37,opt,name=repairs,proto3" json:"repairs,omitempty"`      // execution_created
-	Scope         string                 `protobuf:"bytes,40,opt,name=scope,proto3" json:"scope,omitempty"`           // version 6: of its job, execution, definition or secret
-	Call          bool                   `protobuf:"varint,250,opt,name=call,proto3" json:"call,omitempty"`           // attempt_assigned, execution_ready: its executor calls a server, and starts no process
-	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of the member, if it is a remote worker
+	Rank          uint32                 `protobuf:"varint,23,opt,name=rank,proto3" json:"rank,omitempty"`                         // execution_ready
+	Nth           uint32                 `protobuf:"varint,24,opt,name=nth,proto3" json:"nth,omitempty"`                           // among the events of its entry, from 0
+	Name          string                 `protobuf:"bytes,25,opt,name=name,proto3" json:"name,omitempty"`                          // version 6: of the named definition, or the key of the booking
+	Lined         bool                   `protobuf:"varint,26,opt,name=lined,proto3" json:"lined,omitempty"`                       // execution_ready, skipped: it uses resources
+	Date          int32                  `protobuf:"varint,30,opt,name=date,proto3" json:"date,omitempty"`                         // version 6: of the execution or promise
+	Backfill      uint64                 `protobuf:"varint,31,opt,name=backfill,proto3" json:"backfill,omitempty"`                 // version 6
+	Repairs       uint64                 `protobuf:"varint,37,opt,name=repairs,proto3" json:"repairs,omitempty"`                   // execution_created
+	Scope         string                 `protobuf:"bytes,40,opt,name=scope,proto3" json:"scope,omitempty"`                        // version 6: of its job, execution, definition or secret
+	Call          bool                   `protobuf:"varint,250,opt,name=call,proto3" json:"call,omitempty"`                        // attempt_assigned, execution_ready: its executor calls a server, and starts no process
+	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`              // of the member, if it is a remote worker
+	TestHold      *TestHold              `protobuf:"bytes,300,opt,name=test_hold,json=testHold,proto3" json:"test_hold,omitempty"` // test_holds, test_released
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12097,6 +12122,13 @@ func (x *Event) GetAdmission() uint64 {
 	return 0
 }
 
+func (x *Event) GetTestHold() *TestHold {
+	if x != nil {
+		return x.TestHold
+	}
+	return nil
+}
+
 // Envelope carries one message from an actor of a member to an actor of another.
 type Envelope struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -12225,6 +12257,7 @@ type Heartbeat struct {
 	DenseCalls    bool                   `protobuf:"varint,251,opt,name=dense_calls,json=denseCalls,proto3" json:"dense_calls,omitempty"`                                                                                  // a slot holds 128 calls instead of 32
 	KnowsItems    bool                   `protobuf:"varint,220,opt,name=knows_items,json=knowsItems,proto3" json:"knows_items,omitempty"`                                                                                  // it passes index and total to attempts
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`                                                                                                      // of a remote worker; set at the server's end of its link
+	Features      uint64                 `protobuf:"varint,300,opt,name=features,proto3" json:"features,omitempty"`                                                                                                        // what it can run, as bits of orrery.Features; 0: a release up to 1.1.0, which other fields identify
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12465,6 +12498,13 @@ func (x *Heartbeat) GetKnowsItems() bool {
 func (x *Heartbeat) GetAdmission() uint64 {
 	if x != nil {
 		return x.Admission
+	}
+	return 0
+}
+
+func (x *Heartbeat) GetFeatures() uint64 {
+	if x != nil {
+		return x.Features
 	}
 	return 0
 }
@@ -14470,6 +14510,7 @@ type Request struct {
 	//	*Request_Schedules
 	//	*Request_WriteWorker
 	//	*Request_ListWorkers
+	//	*Request_HoldForTest
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -15042,6 +15083,15 @@ func (x *Request) GetListWorkers() *ListWorkersRequest {
 	return nil
 }
 
+func (x *Request) GetHoldForTest() *HoldForTest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_HoldForTest); ok {
+			return x.HoldForTest
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -15268,6 +15318,10 @@ type Request_ListWorkers struct {
 	ListWorkers *ListWorkersRequest `protobuf:"bytes,261,opt,name=list_workers,json=listWorkers,proto3,oneof"`
 }
 
+type Request_HoldForTest struct {
+	HoldForTest *HoldForTest `protobuf:"bytes,300,opt,name=hold_for_test,json=holdForTest,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -15377,6 +15431,8 @@ func (*Request_Schedules) isRequest_Body() {}
 func (*Request_WriteWorker) isRequest_Body() {}
 
 func (*Request_ListWorkers) isRequest_Body() {}
+
+func (*Request_HoldForTest) isRequest_Body() {}
 
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
@@ -19754,6 +19810,7 @@ type ResourceUser struct {
 	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
 	Amount        int64                  `protobuf:"varint,3,opt,name=amount,proto3" json:"amount,omitempty"`
 	Members       []string               `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"` // where it runs
+	Test          bool                   `protobuf:"varint,300,opt,name=test,proto3" json:"test,omitempty"`    // it is a test run, and has no execution
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -19816,6 +19873,221 @@ func (x *ResourceUser) GetMembers() []string {
 	return nil
 }
 
+func (x *ResourceUser) GetTest() bool {
+	if x != nil {
+		return x.Test
+	}
+	return false
+}
+
+// TestHold is what a test run holds of the cluster's resources.
+type TestHold struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // chosen by its member
+	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
+	Member        string                 `protobuf:"bytes,4,opt,name=member,proto3" json:"member,omitempty"`
+	Uses          map[string]int64       `protobuf:"bytes,5,rep,name=uses,proto3" json:"uses,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	ForNs         int64                  `protobuf:"varint,6,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"` // how long it lasts without a renewal
+	Renewed       uint64                 `protobuf:"varint,7,opt,name=renewed,proto3" json:"renewed,omitempty"`          // index of the entry that took or last renewed it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TestHold) Reset() {
+	*x = TestHold{}
+	mi := &file_orrery_proto_msgTypes[198]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TestHold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TestHold) ProtoMessage() {}
+
+func (x *TestHold) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[198]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
+func (*TestHold) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{198}
+}
+
+func (x *TestHold) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *TestHold) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *TestHold) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *TestHold) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *TestHold) GetUses() map[string]int64 {
+	if x != nil {
+		return x.Uses
+	}
+	return nil
+}
+
+func (x *TestHold) GetForNs() int64 {
+	if x != nil {
+		return x.ForNs
+	}
+	return 0
+}
+
+func (x *TestHold) GetRenewed() uint64 {
+	if x != nil {
+		return x.Renewed
+	}
+	return 0
+}
+
+// HoldForTest takes, renews or releases a TestHold.
+type HoldForTest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Step:
+	//
+	//	*HoldForTest_Take
+	//	*HoldForTest_Renew
+	//	*HoldForTest_Release
+	//	*HoldForTest_Expire
+	Step          isHoldForTest_Step `protobuf_oneof:"step"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldForTest) Reset() {
+	*x = HoldForTest{}
+	mi := &file_orrery_proto_msgTypes[199]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldForTest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldForTest) ProtoMessage() {}
+
+func (x *HoldForTest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[199]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
+func (*HoldForTest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{199}
+}
+
+func (x *HoldForTest) GetStep() isHoldForTest_Step {
+	if x != nil {
+		return x.Step
+	}
+	return nil
+}
+
+func (x *HoldForTest) GetTake() *TestHold {
+	if x != nil {
+		if x, ok := x.Step.(*HoldForTest_Take); ok {
+			return x.Take
+		}
+	}
+	return nil
+}
+
+func (x *HoldForTest) GetRenew() string {
+	if x != nil {
+		if x, ok := x.Step.(*HoldForTest_Renew); ok {
+			return x.Renew
+		}
+	}
+	return ""
+}
+
+func (x *HoldForTest) GetRelease() string {
+	if x != nil {
+		if x, ok := x.Step.(*HoldForTest_Release); ok {
+			return x.Release
+		}
+	}
+	return ""
+}
+
+func (x *HoldForTest) GetExpire() *TestHold {
+	if x != nil {
+		if x, ok := x.Step.(*HoldForTest_Expire); ok {
+			return x.Expire
+		}
+	}
+	return nil
+}
+
+type isHoldForTest_Step interface {
+	isHoldForTest_Step()
+}
+
+type HoldForTest_Take struct {
+	Take *TestHold `protobuf:"bytes,1,opt,name=take,proto3,oneof"`
+}
+
+type HoldForTest_Renew struct {
+	Renew string `protobuf:"bytes,2,opt,name=renew,proto3,oneof"` // by id
+}
+
+type HoldForTest_Release struct {
+	Release string `protobuf:"bytes,3,opt,name=release,proto3,oneof"` // likewise
+}
+
+type HoldForTest_Expire struct {
+	Expire *TestHold `protobuf:"bytes,4,opt,name=expire,proto3,oneof"` // releases it, unless it was renewed since
+}
+
+func (*HoldForTest_Take) isHoldForTest_Step() {}
+
+func (*HoldForTest_Renew) isHoldForTest_Step() {}
+
+func (*HoldForTest_Release) isHoldForTest_Step() {}
+
+func (*HoldForTest_Expire) isHoldForTest_Step() {}
+
 // ArchiveLocation is the setting of the archive. All objects are directly below url, which belongs to one cluster.
 type ArchiveLocation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -19828,7 +20100,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19840,7 +20112,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19853,7 +20125,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -19905,7 +20177,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19917,7 +20189,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19930,7 +20202,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -20079,7 +20351,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20091,7 +20363,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20104,7 +20376,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -20147,7 +20419,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20159,7 +20431,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20172,7 +20444,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -20265,7 +20537,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20277,7 +20549,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20290,7 +20562,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -20335,7 +20607,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20347,7 +20619,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20360,7 +20632,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -20394,7 +20666,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20406,7 +20678,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20419,7 +20691,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -20438,7 +20710,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20450,7 +20722,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20463,7 +20735,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -20475,7 +20747,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20487,7 +20759,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20500,7 +20772,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -20512,7 +20784,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20524,7 +20796,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20537,7 +20809,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -20552,7 +20824,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20564,7 +20836,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20577,7 +20849,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Archived) GetName() string {
@@ -20619,7 +20891,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20631,7 +20903,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20644,7 +20916,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -20724,7 +20996,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20736,7 +21008,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20749,7 +21021,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -20793,14 +21065,15 @@ type JobView struct {
 	Record        *JobRecord             `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
 	State         *JobState              `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	Dependents    []string               `protobuf:"bytes,3,rep,name=dependents,proto3" json:"dependents,omitempty"`
-	Former        []*JobRecord           `protobuf:"bytes,4,rep,name=former,proto3" json:"former,omitempty"` // the latest first
+	Former        []*JobRecord           `protobuf:"bytes,4,rep,name=former,proto3" json:"former,omitempty"`  // the latest first
+	Needs         uint64                 `protobuf:"varint,300,opt,name=needs,proto3" json:"needs,omitempty"` // with dependents: what they need of its members, as in Heartbeat.features
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20812,7 +21085,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20825,7 +21098,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -20856,6 +21129,13 @@ func (x *JobView) GetFormer() []*JobRecord {
 	return nil
 }
 
+func (x *JobView) GetNeeds() uint64 {
+	if x != nil {
+		return x.Needs
+	}
+	return 0
+}
+
 // NotedAttempt is an Executor's disk record of an attempt, kept from before its process starts
 // until its result is acknowledged.
 type NotedAttempt struct {
@@ -20868,7 +21148,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20880,7 +21160,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20893,7 +21173,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -20928,7 +21208,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20940,7 +21220,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20953,7 +21233,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -21032,7 +21312,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21044,7 +21324,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21057,7 +21337,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -21112,7 +21392,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21124,7 +21404,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21137,7 +21417,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -21171,7 +21451,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21183,7 +21463,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21196,7 +21476,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -21509,7 +21789,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xcb\x13\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x8a\x14\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -21572,7 +21852,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\fcopy_history\x18\xac\x01 \x01(\v2\x16.orrery.v1.CopyHistoryH\x00R\vcopyHistory\x12&\n" +
 	"\x04seal\x18\xad\x01 \x01(\v2\x0f.orrery.v1.SealH\x00R\x04seal\x122\n" +
 	"\barchived\x18\xae\x01 \x01(\v2\x13.orrery.v1.ArchivedH\x00R\barchived\x12<\n" +
-	"\fwrite_worker\x18\x84\x02 \x01(\v2\x16.orrery.v1.WriteWorkerH\x00R\vwriteWorkerB\x06\n" +
+	"\fwrite_worker\x18\x84\x02 \x01(\v2\x16.orrery.v1.WriteWorkerH\x00R\vwriteWorker\x12=\n" +
+	"\rhold_for_test\x18\xac\x02 \x01(\v2\x16.orrery.v1.HoldForTestH\x00R\vholdForTestB\x06\n" +
 	"\x04body\"\xfd\x01\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -21887,7 +22168,7 @@ const file_orrery_proto_rawDesc = "" +
 	"loginsLeft\x12\x14\n" +
 	"\x05stale\x18P \x01(\bR\x05stale\x12\x15\n" +
 	"\x05scope\x18\x8c\x01 \x01(\tR\x05scope\x12\x13\n" +
-	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\"\xc3\t\n" +
+	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\"\xf8\t\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -21929,7 +22210,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03cut\x18\x96\x01 \x01(\v2\x15.orrery.v1.HistoryCutR\x03cut\x127\n" +
 	"\vunowned_cut\x18\x97\x01 \x01(\v2\x15.orrery.v1.HistoryCutR\n" +
 	"unownedCut\x12$\n" +
-	"\rskipped_seven\x18\x98\x02 \x01(\bR\fskippedSeven\"\xf4\x03\n" +
+	"\rskipped_seven\x18\x98\x02 \x01(\bR\fskippedSeven\x123\n" +
+	"\n" +
+	"test_holds\x18\xac\x02 \x03(\v2\x13.orrery.v1.TestHoldR\ttestHolds\"\xf4\x03\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -22403,7 +22686,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x02 \x03(\fR\x06values\"?\n" +
 	"\x0fSnapshotTrailer\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\x9e\x06\n" +
+	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\xd1\x06\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x12\n" +
@@ -22437,7 +22720,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\arepairs\x18% \x01(\x04R\arepairs\x12\x14\n" +
 	"\x05scope\x18( \x01(\tR\x05scope\x12\x13\n" +
 	"\x04call\x18\xfa\x01 \x01(\bR\x04call\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xd5\x01\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x121\n" +
+	"\ttest_hold\x18\xac\x02 \x01(\v2\x13.orrery.v1.TestHoldR\btestHold\"\xd5\x01\n" +
 	"\bEnvelope\x12\x1f\n" +
 	"\vfrom_member\x18\x01 \x01(\tR\n" +
 	"fromMember\x12)\n" +
@@ -22447,7 +22731,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\xc8\b\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\xe5\b\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -22482,7 +22766,8 @@ const file_orrery_proto_rawDesc = "" +
 	"denseCalls\x12 \n" +
 	"\vknows_items\x18\xdc\x01 \x01(\bR\n" +
 	"knowsItems\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x1a<\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x1b\n" +
+	"\bfeatures\x18\xac\x02 \x01(\x04R\bfeatures\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a@\n" +
@@ -22673,7 +22958,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xc2\x1a\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x81\x1b\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -22748,7 +23033,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x11list_archive_rows\x18\xac\x01 \x01(\v2!.orrery.v1.ListArchiveRowsRequestH\x00R\x0flistArchiveRows\x12<\n" +
 	"\tschedules\x18\xc8\x01 \x01(\v2\x1b.orrery.v1.SchedulesRequestH\x00R\tschedules\x12<\n" +
 	"\fwrite_worker\x18\x84\x02 \x01(\v2\x16.orrery.v1.WriteWorkerH\x00R\vwriteWorker\x12C\n" +
-	"\flist_workers\x18\x85\x02 \x01(\v2\x1d.orrery.v1.ListWorkersRequestH\x00R\vlistWorkersB\x06\n" +
+	"\flist_workers\x18\x85\x02 \x01(\v2\x1d.orrery.v1.ListWorkersRequestH\x00R\vlistWorkers\x12=\n" +
+	"\rhold_for_test\x18\xac\x02 \x01(\v2\x16.orrery.v1.HoldForTestH\x00R\vholdForTestB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -23180,12 +23466,30 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04used\x18\x03 \x01(\x03R\x04used\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\x03R\x05limit\x12\x18\n" +
 	"\awaiting\x18\x05 \x01(\x04R\awaiting\x12\x1c\n" +
-	"\texhausted\x18\x06 \x01(\bR\texhausted\"p\n" +
+	"\texhausted\x18\x06 \x01(\bR\texhausted\"\x85\x01\n" +
 	"\fResourceUser\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x16\n" +
 	"\x06amount\x18\x03 \x01(\x03R\x06amount\x12\x18\n" +
-	"\amembers\x18\x04 \x03(\tR\amembers\"W\n" +
+	"\amembers\x18\x04 \x03(\tR\amembers\x12\x13\n" +
+	"\x04test\x18\xac\x02 \x01(\bR\x04test\"\xf7\x01\n" +
+	"\bTestHold\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\tR\x03job\x12\x14\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x16\n" +
+	"\x06member\x18\x04 \x01(\tR\x06member\x121\n" +
+	"\x04uses\x18\x05 \x03(\v2\x1d.orrery.v1.TestHold.UsesEntryR\x04uses\x12\x15\n" +
+	"\x06for_ns\x18\x06 \x01(\x03R\x05forNs\x12\x18\n" +
+	"\arenewed\x18\a \x01(\x04R\arenewed\x1a7\n" +
+	"\tUsesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa3\x01\n" +
+	"\vHoldForTest\x12)\n" +
+	"\x04take\x18\x01 \x01(\v2\x13.orrery.v1.TestHoldH\x00R\x04take\x12\x16\n" +
+	"\x05renew\x18\x02 \x01(\tH\x00R\x05renew\x12\x1a\n" +
+	"\arelease\x18\x03 \x01(\tH\x00R\arelease\x12-\n" +
+	"\x06expire\x18\x04 \x01(\v2\x13.orrery.v1.TestHoldH\x00R\x06expireB\x06\n" +
+	"\x04step\"W\n" +
 	"\x0fArchiveLocation\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1a\n" +
 	"\bendpoint\x18\x02 \x01(\tR\bendpoint\x12\x16\n" +
@@ -23267,14 +23571,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06former\x18\x02 \x03(\v2\x16.orrery.v1.NamedRecordR\x06former\x12\x12\n" +
 	"\x04jobs\x18\x03 \x03(\tR\x04jobs\x12\x12\n" +
 	"\x04uses\x18\x04 \x01(\x04R\x04uses\x12\x16\n" +
-	"\x06pauses\x18\x05 \x03(\tR\x06pauses\"\xb0\x01\n" +
+	"\x06pauses\x18\x05 \x03(\tR\x06pauses\"\xc7\x01\n" +
 	"\aJobView\x12,\n" +
 	"\x06record\x18\x01 \x01(\v2\x14.orrery.v1.JobRecordR\x06record\x12)\n" +
 	"\x05state\x18\x02 \x01(\v2\x13.orrery.v1.JobStateR\x05state\x12\x1e\n" +
 	"\n" +
 	"dependents\x18\x03 \x03(\tR\n" +
 	"dependents\x12,\n" +
-	"\x06former\x18\x04 \x03(\v2\x14.orrery.v1.JobRecordR\x06former\"b\n" +
+	"\x06former\x18\x04 \x03(\v2\x14.orrery.v1.JobRecordR\x06former\x12\x15\n" +
+	"\x05needs\x18\xac\x02 \x01(\x04R\x05needs\"b\n" +
 	"\fNotedAttempt\x12'\n" +
 	"\x03run\x18\x01 \x01(\v2\x15.orrery.v1.RunAttemptR\x03run\x12)\n" +
 	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06result\"\xd6\x02\n" +
@@ -23321,7 +23626,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 257)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 260)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*Each)(nil),                   // 1: orrery.v1.Each
@@ -23521,101 +23826,104 @@ var file_orrery_proto_goTypes = []any{
 	(*ResourceUse)(nil),            // 195: orrery.v1.ResourceUse
 	(*Fill)(nil),                   // 196: orrery.v1.Fill
 	(*ResourceUser)(nil),           // 197: orrery.v1.ResourceUser
-	(*ArchiveLocation)(nil),        // 198: orrery.v1.ArchiveLocation
-	(*ArchiveState)(nil),           // 199: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 200: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 201: orrery.v1.ArchiveRow
-	(*ArchiveGap)(nil),             // 202: orrery.v1.ArchiveGap
-	(*ArchiveFile)(nil),            // 203: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 204: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 205: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 206: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 207: orrery.v1.Seal
-	(*Archived)(nil),               // 208: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 209: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 210: orrery.v1.NamedView
-	(*JobView)(nil),                // 211: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 212: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 213: orrery.v1.WorkerRecord
-	(*WriteWorker)(nil),            // 214: orrery.v1.WriteWorker
-	(*AdmitWorker)(nil),            // 215: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 216: orrery.v1.ListWorkersRequest
-	nil,                            // 217: orrery.v1.Job.TagsEntry
-	nil,                            // 218: orrery.v1.Job.MetadataEntry
-	nil,                            // 219: orrery.v1.Job.LabelsEntry
-	nil,                            // 220: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 221: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 222: orrery.v1.Job.ParamsEntry
-	nil,                            // 223: orrery.v1.Job.UsesEntry
-	nil,                            // 224: orrery.v1.Each.ParamsEntry
-	nil,                            // 225: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 226: orrery.v1.Values.PlainEntry
-	nil,                            // 227: orrery.v1.Values.SealedEntry
-	nil,                            // 228: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 229: orrery.v1.Processor.ConfigEntry
-	nil,                            // 230: orrery.v1.Scope.MembersEntry
-	nil,                            // 231: orrery.v1.Scope.QuotasEntry
-	nil,                            // 232: orrery.v1.Pause.MembersEntry
-	nil,                            // 233: orrery.v1.Result.ResultsEntry
-	nil,                            // 234: orrery.v1.Handed.SealedEntry
-	nil,                            // 235: orrery.v1.Repair.ResultsEntry
-	nil,                            // 236: orrery.v1.Repair.SealedEntry
-	nil,                            // 237: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 238: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 239: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 240: orrery.v1.Parent.ResultsEntry
-	nil,                            // 241: orrery.v1.Notification.SecretsEntry
-	nil,                            // 242: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 243: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 244: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 245: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 246: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 247: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 248: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 249: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 250: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 251: orrery.v1.Confinement.MembersEntry
-	nil,                            // 252: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 253: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 254: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 255: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 256: orrery.v1.WorkerRecord.TagsEntry
+	(*TestHold)(nil),               // 198: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 199: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 200: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 201: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 202: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 203: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 204: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 205: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 206: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 207: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 208: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 209: orrery.v1.Seal
+	(*Archived)(nil),               // 210: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 211: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 212: orrery.v1.NamedView
+	(*JobView)(nil),                // 213: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 214: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 215: orrery.v1.WorkerRecord
+	(*WriteWorker)(nil),            // 216: orrery.v1.WriteWorker
+	(*AdmitWorker)(nil),            // 217: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 218: orrery.v1.ListWorkersRequest
+	nil,                            // 219: orrery.v1.Job.TagsEntry
+	nil,                            // 220: orrery.v1.Job.MetadataEntry
+	nil,                            // 221: orrery.v1.Job.LabelsEntry
+	nil,                            // 222: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 223: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 224: orrery.v1.Job.ParamsEntry
+	nil,                            // 225: orrery.v1.Job.UsesEntry
+	nil,                            // 226: orrery.v1.Each.ParamsEntry
+	nil,                            // 227: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 228: orrery.v1.Values.PlainEntry
+	nil,                            // 229: orrery.v1.Values.SealedEntry
+	nil,                            // 230: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 231: orrery.v1.Processor.ConfigEntry
+	nil,                            // 232: orrery.v1.Scope.MembersEntry
+	nil,                            // 233: orrery.v1.Scope.QuotasEntry
+	nil,                            // 234: orrery.v1.Pause.MembersEntry
+	nil,                            // 235: orrery.v1.Result.ResultsEntry
+	nil,                            // 236: orrery.v1.Handed.SealedEntry
+	nil,                            // 237: orrery.v1.Repair.ResultsEntry
+	nil,                            // 238: orrery.v1.Repair.SealedEntry
+	nil,                            // 239: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 240: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 241: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 242: orrery.v1.Parent.ResultsEntry
+	nil,                            // 243: orrery.v1.Notification.SecretsEntry
+	nil,                            // 244: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 245: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 246: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 247: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 248: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 249: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 250: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 251: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 252: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 253: orrery.v1.Confinement.MembersEntry
+	nil,                            // 254: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 255: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 256: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 257: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 258: orrery.v1.TestHold.UsesEntry
+	nil,                            // 259: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	217, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	218, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	219, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	219, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	220, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	221, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	7,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	8,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	220, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	221, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	222, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	223, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	9,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	6,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	8,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	222, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	224, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	3,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	223, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	225, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	1,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
-	224, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	225, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	226, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	227, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	226, // 14: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	227, // 15: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	228, // 16: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	229, // 17: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	10,  // 18: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	10,  // 19: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	228, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	229, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	230, // 20: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	231, // 21: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	15,  // 22: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	13,  // 23: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	230, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	232, // 24: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	14,  // 25: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	152, // 26: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	231, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	233, // 27: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	6,   // 28: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	232, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	234, // 29: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	18,  // 30: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	233, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	235, // 31: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	21,  // 32: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	234, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	236, // 33: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	24,  // 34: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	25,  // 35: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	26,  // 36: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -23657,300 +23965,307 @@ var file_orrery_proto_depIdxs = []int32{
 	62,  // 72: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
 	64,  // 73: orrery.v1.Command.release:type_name -> orrery.v1.Release
 	58,  // 74: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	204, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	205, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	206, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	207, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	208, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	214, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	0,   // 81: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	27,  // 82: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	17,  // 83: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	31,  // 84: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	12,  // 85: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	28,  // 86: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	32,  // 87: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	27,  // 88: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	17,  // 89: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	27,  // 90: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	17,  // 91: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	35,  // 92: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	17,  // 93: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	36,  // 94: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	39,  // 95: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	48,  // 96: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	40,  // 97: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	38,  // 98: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	36,  // 99: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	27,  // 100: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	4,   // 101: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	4,   // 102: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	40,  // 103: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	161, // 104: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	235, // 105: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	4,   // 106: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	236, // 107: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	90,  // 108: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	89,  // 109: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	182, // 110: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	27,  // 111: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	183, // 112: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	27,  // 113: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	17,  // 114: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	50,  // 115: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	51,  // 116: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	36,  // 117: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	53,  // 118: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	22,  // 119: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 120: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	55,  // 121: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	22,  // 122: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 123: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	27,  // 124: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	41,  // 125: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	190, // 126: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	90,  // 127: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	59,  // 128: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	63,  // 129: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	67,  // 130: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	16,  // 131: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	72,  // 132: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 133: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	27,  // 134: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	108, // 135: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	79,  // 136: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	16,  // 137: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	199, // 138: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	178, // 139: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	178, // 140: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	0,   // 141: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	26,  // 142: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	126, // 143: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	94,  // 144: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	94,  // 145: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	89,  // 146: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	90,  // 147: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	88,  // 148: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	88,  // 149: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	59,  // 150: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	178, // 151: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	87,  // 152: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	86,  // 153: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	91,  // 154: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	161, // 155: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	93,  // 156: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	42,  // 157: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	26,  // 158: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	99,  // 159: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	100, // 160: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	98,  // 161: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	4,   // 162: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	4,   // 163: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	26,  // 164: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	237, // 165: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	238, // 166: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	20,  // 167: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	239, // 168: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	5,   // 169: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	97,  // 170: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	96,  // 171: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	240, // 172: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	4,   // 173: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	101, // 174: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	21,  // 175: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	96,  // 176: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	19,  // 177: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	48,  // 178: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	99,  // 179: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	4,   // 180: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	99,  // 181: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	4,   // 182: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	82,  // 183: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	10,  // 184: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	95,  // 185: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	241, // 186: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	90,  // 187: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	26,  // 188: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	26,  // 189: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	242, // 190: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	4,   // 191: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	26,  // 192: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	110, // 193: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	12,  // 194: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	26,  // 195: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	111, // 196: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	16,  // 197: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	26,  // 198: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	22,  // 199: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	120, // 200: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	243, // 201: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	244, // 202: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	22,  // 203: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	125, // 204: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	3,   // 205: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	245, // 206: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	246, // 207: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	126, // 208: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	135, // 209: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	3,   // 210: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	22,  // 211: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	247, // 212: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	248, // 213: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	99,  // 214: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	249, // 215: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	4,   // 216: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	135, // 217: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	20,  // 218: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	134, // 219: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	250, // 220: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	135, // 221: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	251, // 222: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	22,  // 223: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 224: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 225: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 226: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	22,  // 227: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	19,  // 228: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	144, // 229: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	188, // 230: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	26,  // 231: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	155, // 232: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	156, // 233: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	157, // 234: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	158, // 235: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	164, // 236: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	165, // 237: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	69,  // 238: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	166, // 239: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	169, // 240: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	179, // 241: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	187, // 242: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	160, // 243: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	167, // 244: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	159, // 245: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	168, // 246: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	74,  // 247: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	75,  // 248: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	180, // 249: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	77,  // 250: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	186, // 251: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	169, // 252: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	175, // 253: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	176, // 254: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	177, // 255: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	153, // 256: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	154, // 257: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	29,  // 258: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	181, // 259: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	158, // 260: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	161, // 261: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	42,  // 262: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	162, // 263: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	163, // 264: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	182, // 265: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	47,  // 266: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	184, // 267: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	185, // 268: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	43,  // 269: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	76,  // 270: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	145, // 271: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	146, // 272: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	147, // 273: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	149, // 274: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	151, // 275: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	183, // 276: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	156, // 277: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	64,  // 278: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	60,  // 279: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	58,  // 280: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	204, // 281: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	205, // 282: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	209, // 283: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	173, // 284: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	214, // 285: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	216, // 286: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	252, // 287: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	12,  // 288: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	30,  // 289: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	27,  // 290: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	17,  // 291: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	253, // 292: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	155, // 293: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	156, // 294: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 295: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	31,  // 296: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	4,   // 297: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	4,   // 298: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	254, // 299: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	255, // 300: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	170, // 301: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	172, // 302: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	172, // 303: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	84,  // 304: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	170, // 305: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	4,   // 306: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	110, // 307: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	82,  // 308: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	211, // 309: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	95,  // 310: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	16,  // 311: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	106, // 312: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	194, // 313: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	113, // 314: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	189, // 315: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	192, // 316: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	210, // 317: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	92,  // 318: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	90,  // 319: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	109, // 320: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	195, // 321: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	5,   // 322: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	108, // 323: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	14,  // 324: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	148, // 325: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	72,  // 326: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	61,  // 327: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	171, // 328: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	174, // 329: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	196, // 330: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	196, // 331: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	199, // 332: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	201, // 333: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	213, // 334: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	191, // 335: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	190, // 336: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	193, // 337: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	26,  // 338: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	197, // 339: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	197, // 340: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	198, // 341: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	203, // 342: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	202, // 343: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	200, // 344: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	95,  // 345: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	113, // 346: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	202, // 347: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	198, // 348: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	111, // 349: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	111, // 350: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	84,  // 351: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	85,  // 352: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	84,  // 353: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	132, // 354: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	19,  // 355: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	256, // 356: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	215, // 357: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	11,  // 358: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	2,   // 359: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	2,   // 360: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 361: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	2,   // 362: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	11,  // 363: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	364, // [364:364] is the sub-list for method output_type
-	364, // [364:364] is the sub-list for method input_type
-	364, // [364:364] is the sub-list for extension type_name
-	364, // [364:364] is the sub-list for extension extendee
-	0,   // [0:364] is the sub-list for field type_name
+	206, // 75: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	207, // 76: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	208, // 77: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	209, // 78: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	210, // 79: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	216, // 80: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	199, // 81: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	0,   // 82: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	27,  // 83: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	17,  // 84: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	31,  // 85: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	12,  // 86: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	28,  // 87: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	32,  // 88: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	27,  // 89: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	17,  // 90: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	27,  // 91: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	17,  // 92: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	35,  // 93: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	17,  // 94: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	36,  // 95: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	39,  // 96: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	48,  // 97: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	40,  // 98: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	38,  // 99: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	36,  // 100: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	27,  // 101: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	4,   // 102: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	4,   // 103: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	40,  // 104: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	161, // 105: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	237, // 106: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	4,   // 107: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	238, // 108: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	90,  // 109: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	89,  // 110: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	182, // 111: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	27,  // 112: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	183, // 113: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	27,  // 114: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	17,  // 115: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	50,  // 116: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	51,  // 117: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	36,  // 118: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	53,  // 119: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	22,  // 120: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 121: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	55,  // 122: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	22,  // 123: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 124: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	27,  // 125: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	41,  // 126: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	190, // 127: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	90,  // 128: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	59,  // 129: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	63,  // 130: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	67,  // 131: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	16,  // 132: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	72,  // 133: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 134: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	27,  // 135: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	108, // 136: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	79,  // 137: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	16,  // 138: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	201, // 139: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	178, // 140: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	178, // 141: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	198, // 142: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	0,   // 143: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	26,  // 144: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	126, // 145: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	94,  // 146: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	94,  // 147: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	89,  // 148: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	90,  // 149: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	88,  // 150: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	88,  // 151: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	59,  // 152: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	178, // 153: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	87,  // 154: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	86,  // 155: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	91,  // 156: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	161, // 157: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	93,  // 158: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	42,  // 159: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	26,  // 160: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	99,  // 161: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	100, // 162: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	98,  // 163: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	4,   // 164: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	4,   // 165: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	26,  // 166: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	239, // 167: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	240, // 168: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	20,  // 169: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	241, // 170: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	5,   // 171: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	97,  // 172: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	96,  // 173: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	242, // 174: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	4,   // 175: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	101, // 176: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	21,  // 177: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	96,  // 178: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	19,  // 179: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	48,  // 180: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	99,  // 181: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	4,   // 182: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	99,  // 183: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	4,   // 184: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	82,  // 185: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	10,  // 186: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	95,  // 187: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	243, // 188: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	90,  // 189: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	26,  // 190: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	26,  // 191: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	244, // 192: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	4,   // 193: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	26,  // 194: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	110, // 195: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	12,  // 196: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	26,  // 197: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	111, // 198: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	16,  // 199: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	26,  // 200: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	22,  // 201: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	198, // 202: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	120, // 203: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	245, // 204: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	246, // 205: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	22,  // 206: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	125, // 207: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	3,   // 208: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	247, // 209: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	248, // 210: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	126, // 211: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	135, // 212: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	3,   // 213: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	22,  // 214: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	249, // 215: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	250, // 216: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	99,  // 217: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	251, // 218: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	4,   // 219: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	135, // 220: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	20,  // 221: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	134, // 222: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	252, // 223: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	135, // 224: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	253, // 225: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	22,  // 226: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 227: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 228: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 229: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	22,  // 230: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	19,  // 231: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	144, // 232: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	188, // 233: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	26,  // 234: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	155, // 235: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	156, // 236: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	157, // 237: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	158, // 238: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	164, // 239: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	165, // 240: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	69,  // 241: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	166, // 242: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	169, // 243: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	179, // 244: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	187, // 245: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	160, // 246: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	167, // 247: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	159, // 248: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	168, // 249: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	74,  // 250: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	75,  // 251: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	180, // 252: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	77,  // 253: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	186, // 254: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	169, // 255: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	175, // 256: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	176, // 257: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	177, // 258: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	153, // 259: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	154, // 260: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	29,  // 261: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	181, // 262: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	158, // 263: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	161, // 264: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	42,  // 265: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	162, // 266: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	163, // 267: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	182, // 268: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	47,  // 269: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	184, // 270: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	185, // 271: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	43,  // 272: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	76,  // 273: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	145, // 274: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	146, // 275: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	147, // 276: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	149, // 277: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	151, // 278: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	183, // 279: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	156, // 280: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	64,  // 281: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	60,  // 282: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	58,  // 283: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	206, // 284: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	207, // 285: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	211, // 286: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	173, // 287: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	216, // 288: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	218, // 289: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	199, // 290: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	254, // 291: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	12,  // 292: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	30,  // 293: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	27,  // 294: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	17,  // 295: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	255, // 296: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	155, // 297: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	156, // 298: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 299: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	31,  // 300: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	4,   // 301: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	4,   // 302: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	256, // 303: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	257, // 304: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	170, // 305: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	172, // 306: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	172, // 307: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	84,  // 308: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	170, // 309: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	4,   // 310: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	110, // 311: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	82,  // 312: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	213, // 313: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	95,  // 314: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	16,  // 315: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	106, // 316: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	194, // 317: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	113, // 318: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	189, // 319: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	192, // 320: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	212, // 321: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	92,  // 322: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	90,  // 323: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	109, // 324: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	195, // 325: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	5,   // 326: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	108, // 327: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	14,  // 328: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	148, // 329: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	72,  // 330: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	61,  // 331: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	171, // 332: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	174, // 333: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	196, // 334: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	196, // 335: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	201, // 336: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	203, // 337: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	215, // 338: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	191, // 339: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	190, // 340: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	193, // 341: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	26,  // 342: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	197, // 343: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	197, // 344: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	258, // 345: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	198, // 346: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	198, // 347: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	200, // 348: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	205, // 349: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	204, // 350: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	202, // 351: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	95,  // 352: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	113, // 353: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	204, // 354: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	200, // 355: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	111, // 356: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	111, // 357: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	84,  // 358: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	85,  // 359: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	84,  // 360: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	132, // 361: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	19,  // 362: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	259, // 363: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	217, // 364: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	11,  // 365: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	2,   // 366: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	2,   // 367: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 368: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	2,   // 369: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	11,  // 370: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	371, // [371:371] is the sub-list for method output_type
+	371, // [371:371] is the sub-list for method input_type
+	371, // [371:371] is the sub-list for extension type_name
+	371, // [371:371] is the sub-list for extension extendee
+	0,   // [0:371] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -24004,6 +24319,7 @@ func file_orrery_proto_init() {
 		(*Command_Seal)(nil),
 		(*Command_Archived)(nil),
 		(*Command_WriteWorker)(nil),
+		(*Command_HoldForTest)(nil),
 	}
 	file_orrery_proto_msgTypes[37].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
@@ -24074,18 +24390,25 @@ func file_orrery_proto_init() {
 		(*Request_Schedules)(nil),
 		(*Request_WriteWorker)(nil),
 		(*Request_ListWorkers)(nil),
+		(*Request_HoldForTest)(nil),
 	}
 	file_orrery_proto_msgTypes[183].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[201].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[199].OneofWrappers = []any{
+		(*HoldForTest_Take)(nil),
+		(*HoldForTest_Renew)(nil),
+		(*HoldForTest_Release)(nil),
+		(*HoldForTest_Expire)(nil),
+	}
+	file_orrery_proto_msgTypes[203].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[214].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[216].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 	}
@@ -24095,7 +24418,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   257,
+			NumMessages:   260,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

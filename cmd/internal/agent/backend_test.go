@@ -40,7 +40,7 @@ func TestMemberOfSetsAllFields(t *testing.T) {
 		Name: "a", Address: "127.0.0.1:1", Incarnation: 1, Status: actors.MemberAlive, Server: true, Tags: map[string]string{"a": "b"}, Internal: map[string]string{drainTag: "1"},
 		Protocol: [6]uint8{1, 2, 3, 4, 5, 6}, Executors: []string{"shell"}, Slots: 1, Version: "1", Cluster: "two",
 	}, "one")
-	if names := unset(reflect.ValueOf(shown)); !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Remote"}) { // which heartbeats carry, not gossip
+	if names := unset(reflect.ValueOf(shown)); !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Missing", "Remote"}) { // which heartbeats carry, not gossip
 		t.Errorf("not shown: %q", names)
 	}
 	for _, ids := range [][2]string{{"one", "one"}, {"", "one"}, {"one", ""}} {

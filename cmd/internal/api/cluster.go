@@ -37,6 +37,7 @@ type Member struct {
 	Resources map[string]int64 `json:"resources,omitempty" doc:"what it has besides slots; only the leader knows"`
 	RunAs     string           `json:"run_as,omitempty" doc:"users that it runs jobs as, comma-separated; only the leader knows"`
 	Outdated  bool             `json:"outdated,omitempty" doc:"its release runs no job with parameters or in a defined scope; only the leader knows"`
+	Missing   []string         `json:"missing_features,omitempty" doc:"what its release cannot run, such as each or secret_results; only the leader knows"`
 
 	Remote *RemoteWorker `json:"remote,omitempty" doc:"only for a remote worker, which has no address"`
 }

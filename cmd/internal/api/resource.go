@@ -55,11 +55,12 @@ type Usage struct {
 	AllWaiting int     `json:"all_waiting"`
 }
 
-// Claim is what an execution holds of a resource, or needs.
+// Claim is what an execution or a test run holds of a resource, or needs.
 type Claim struct {
 	Job       string `json:"job"`
 	Execution string `json:"execution"`
 	Amount    int64  `json:"amount"`
+	Test      bool   `json:"test,omitempty" doc:"it is a test run, which has no execution"`
 }
 
 // SharedUseWarning is the warning for a job on all members that uses a resource of the cluster.

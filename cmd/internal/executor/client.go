@@ -461,7 +461,7 @@ func (c *Client) TestRun(ctx context.Context, run *orrerypb.RunAttempt, each fun
 	id := testID(fence)
 	run = proto.CloneOf(run)
 	run.Attempt = wire.FromAttempt(id, fence)
-	c.Start(actors.StartProcess{Run: run, Timeout: time.Duration(run.GetTimeoutNs()), Grace: time.Duration(run.GetKillGraceNs())})
+	c.Start(actors.StartProcess{Run: run, Leased: run.GetExclusive() && run.GetRestartable(), Timeout: time.Duration(run.GetTimeoutNs()), Grace: time.Duration(run.GetKillGraceNs())})
 	_, err := c.spool.Follow(ctx, id, spool.Any, 0, each)
 	unwritten := orrery.CodeOf(err) == orrery.NotFound
 	if err != nil && !unwritten {

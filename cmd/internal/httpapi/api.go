@@ -119,7 +119,7 @@ func New(b Backend, o Options) *API {
 		longSearches: make(chan struct{}, maxLongSearches),
 		document:     sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
 	}
-	a.gateway = gateway.New(b, gateway.Options{Vault: o.Vault, RightsChanged: a.Gate.known.forget, OpenArchive: o.OpenArchive})
+	a.gateway = gateway.New(b, gateway.Options{Vault: o.Vault, RightsChanged: a.Gate.known.forget, OpenArchive: o.OpenArchive, LeaderMembers: peers{b}.members})
 	a.Gate.gateway = a.gateway
 	variables := withheld.New(a.self, o.Withheld, peers{b}.withheld)
 	a.agenda = agenda.New()

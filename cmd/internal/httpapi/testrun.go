@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -21,7 +22,7 @@ var testRunRoutes = []operation{{
 	path:   "/v1/jobs:test",
 	id:     "testJob",
 	summary: "run a job once on one member without saving it: no retries, processors, notifications, dependent jobs or history. " +
-		"" +
+		"It holds the cluster's resources that the job uses, and is refused if they are not free. " +
 		"The events are start (TestRunStart), output (OutputEvent), and end (TestRunEnd) or error. Closing the connection cancels the run",
 	needs:       writeScope,
 	auditAction: store.ActionTestJob,
@@ -91,11 +92,11 @@ func testJob(c *call, q testJobParams) error {
 	if err := test.Confine(c.api.backend.Self()); err != nil {
 		return err
 	}
-	return runTest(c, test.Attempt)
+	return runTest(c, test)
 }
 
 // runTest runs the attempt on this member and streams its events.
-func runTest(c *call, run *orrerypb.RunAttempt) error {
+func runTest(c *call, test *runs.Test) error {
 	if c.api.opts.TestRun == nil {
 		return orrery.Errorf(orrery.Unavailable, "%s cannot start test runs", c.api.self)
 	}
@@ -104,13 +105,19 @@ func runTest(c *call, run *orrerypb.RunAttempt) error {
 		return c.overloaded("%s already has %d test runs, the maximum%s: retry when one has ended", c.api.self, maxTestRuns, c.who.ofPool())
 	}
 	defer give()
+	ctx, release, err := test.Hold(c.client().WithContext(c.r.Context()), c.api.self)
+	if err != nil {
+		return err
+	}
+	run := test.Attempt
 	events := c.events()
 	defer events.startHeartbeats()()
 	if events.send("start", "", api.TestRunStart{Job: run.GetJob(), Member: c.api.self, Timeout: time.Duration(run.GetTimeoutNs()).Seconds()}) != nil {
+		release(true)
 		return nil // the client is gone
 	}
 	var rest [3][]byte // incomplete characters, by stream
-	result, err := c.api.opts.TestRun(c.r.Context(), run, func(r spool.Record) error {
+	result, err := c.api.opts.TestRun(ctx, run, func(r spool.Record) error {
 		text := append(rest[r.Stream], r.Data...)
 		n := wholeRunes(text)
 		if rest[r.Stream] = bytes.Clone(text[n:]); n == 0 {
@@ -118,6 +125,10 @@ func runTest(c *call, run *orrerypb.RunAttempt) error {
 		}
 		return events.send("output", "", outputEvent(r.Stream, r.At, text[:n]))
 	})
+	release(err == nil)
+	if err == nil && !result.Succeeded && errors.Is(context.Cause(ctx), runs.ErrHoldLost) {
+		err = runs.ErrHoldLost
+	}
 	if err != nil {
 		return events.close(err)
 	}

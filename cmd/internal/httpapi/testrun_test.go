@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -145,7 +146,7 @@ func TestATestRunFollowsTheTable(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, withTokens, testsInto(make(chan *orrerypb.RunAttempt, 1)))
-			w.a.ask("POST", "/v1/jobs:apply", `[{"pause":"rest","scope":"resting"}, {"resource":"db","capacity":1}, {"scope":"lab","members":{"dc":"none"},"run_as":["any"]},
+			w.a.ask("POST", "/v1/jobs:apply", `[{"pause":"rest","scope":"resting"}, {"resource":"db","capacity":0}, {"scope":"lab","members":{"dc":"none"},"run_as":["any"]},
 				{"name":"import","schedule":"@daily","command":"true"}, {"name":"report","schedule":"@daily","command":"true","tags":{"rack":"none"}}]`, boss).want(200, "")
 			if cell.post != "" {
 				w.a.ask("POST", cell.post, "", boss).want(200, "")
@@ -153,4 +154,28 @@ func TestATestRunFollowsTheTable(t *testing.T) {
 			w.a.ask("POST", "/v1/jobs:test", job("report", "true", cell.draft), boss).want(map[gate.Effect]int{gate.Passes: 200, gate.Refused: 409}[cell.want], "")
 		})
 	}
+}
+
+func TestATestRunHoldsAFreeResource(t *testing.T) {
+	var w *world
+	draft := job("report", "true", `"uses":{"db":1}`)
+	w = newWorld(t, func(o *httpapi.Options) {
+		o.TestRun = func(_ context.Context, run *orrerypb.RunAttempt, _ func(spool.Record) error) (orrery.Result, error) {
+			w.a.ask("GET", "/v1/resources/db", "").want(200, `"holders":[{"job":"report","execution":"","amount":1,"test":true}]`)
+			w.a.ask("POST", "/v1/jobs:test", draft).want(409, "1 of 1 are in use")
+			return orrery.Result{Succeeded: run.GetExclusive() && run.GetRestartable()}, nil
+		}
+	})
+	w.a.ask("POST", "/v1/jobs:apply", `[{"resource":"db","capacity":1}]`).want(200, "")
+	w.a.ask("POST", "/v1/jobs:test", draft).want(200, `"state":"succeeded"`)
+	w.a.ask("GET", "/v1/resources/db", "").want(200, `"holders":[]`)
+
+	w.seen.Emit("", actors.MemberReported{Member: "a", Missing: placement.Missing(placement.FeaturesOf(placement.Release110))})
+	w.a.ask("POST", "/v1/jobs:test", draft).want(409, "a must be upgraded to run tests that use a resource")
+}
+
+func TestValidateNamesMembersToUpgrade(t *testing.T) {
+	w := newWorld(t)
+	w.seen.Emit("", actors.MemberReported{Member: "a", Missing: placement.Missing(placement.FeaturesOf(placement.Release100))})
+	w.a.ask("POST", "/v1/jobs:plan", "["+job("report", "true", `"each":{"shards":2}`)+"]").want(200, "waits: a must be upgraded to run jobs with each")
 }

@@ -336,6 +336,8 @@ export interface Claim {
   job: string;
   execution: string;
   amount: number;
+  /** it is a test run, which has no execution */
+  test?: boolean;
 }
 
 export interface ClusterConfig {
@@ -990,6 +992,8 @@ export interface Member {
   run_as?: string;
   /** its release runs no job with parameters or in a defined scope; only the leader knows */
   outdated?: boolean;
+  /** what its release cannot run, such as each or secret_results; only the leader knows */
+  missing_features?: Array<string>;
   /** only for a remote worker, which has no address */
   remote?: RemoteWorker | null;
 }

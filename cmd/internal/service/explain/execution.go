@@ -68,6 +68,7 @@ func FromRecord(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 // describe explains an execution from its record, its version of the job and the current members.
 func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	w := api.Why{Execution: api.FormatID(r.GetId()), JobName: r.GetJobName(), State: api.StateOf(r)}
+	c = c.about(r)
 	where, paused := c.placement(job), c.drainPaused()
 	var decided rule
 	wait, lacking := gate.WaitOf(r), c.aboutResources(r, job)
@@ -123,7 +124,16 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	if short := cmp.Or(c.lacksWorker(where), where.Shortfall(c.Members)); short != "" && len(c.Members) > 0 && endedUnplaced(r) {
 		w.Text += " Now " + short + "."
 	}
+	if upgrades := placement.Upgrades(where, c.Members); upgrades != "" && !strings.Contains(w.Text, upgrades) && isLimitedBy(r, where) {
+		w.Text += " Some members are left out: " + upgrades + "."
+	}
 	return w
+}
+
+// isLimitedBy reports whether more members would make a difference to an execution: it is for all of them, or waits for one.
+func isLimitedBy(r *orrerypb.ExecutionRecord, where orrery.Placement) bool {
+	inBackoff := func(s *orrerypb.SlotRecord) bool { return orrery.State(s.GetState()) == orrery.StateBackoff }
+	return where.Count() != 1 || WaitsForMember(r) || slices.ContainsFunc(r.GetSlots(), inBackoff)
 }
 
 // whyUnplaced explains why an execution waits for a member. paused has a phrase for each member in a pause; these

@@ -59,6 +59,8 @@ type Cluster struct {
 
 	// Confine returns where and as whom a job may run, or nil. It may be nil itself.
 	Confine func(*orrery.Job) *orrery.Confinement
+
+	execution *orrerypb.ExecutionRecord // that is being explained; nil: any of its job
 }
 
 // Execution explains an execution.

@@ -10,6 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -74,8 +76,12 @@ func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	return "its file is only on " + strings.Join(r.GetSeenBy(), ", ") + ", where the job cannot run now"
 }
 
-// Of returns the wait of one of the job's executions, which may depend on where its file is.
+// Of returns the wait of one of the job's executions, which may depend on where its file is, and on what it was handed.
 func (w Wait) Of(r *orrerypb.ExecutionRecord) Wait {
+	if w.cluster != nil && wire.ParentFeatures(r, w.job) != 0 {
+		own := w.cluster.about(r).WaitOf(*w.job)
+		w.Kind, w.Shortfall = own.Kind, own.Shortfall
+	}
 	if w.Shortfall == "" && w.cluster != nil {
 		if w.Shortfall = w.cluster.lacksFile(r, *w.job); w.Shortfall != "" {
 			w.Kind = gate.ForMember
@@ -123,7 +129,18 @@ func (c Cluster) placement(job orrery.Job) orrery.Placement {
 	if c.Confine != nil {
 		p.Confinement = c.Confine(&job)
 	}
+	p.Needs |= wire.ParentFeatures(c.execution, &job)
+	if c.State != nil && slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Missing != 0 }) {
+		view, _ := c.State.Job(job.Name) // without it, only the job's own needs are known
+		p.Needs |= orrery.Features(view.GetNeeds())
+	}
 	return p
+}
+
+// about returns the cluster for explaining one execution.
+func (c Cluster) about(r *orrerypb.ExecutionRecord) Cluster {
+	c.execution = r
+	return c
 }
 
 // maxWaits limits how many jobs are read to explain waiting executions.
@@ -138,7 +155,7 @@ func Waits(c *gateway.Client, jobs []string) map[string]Wait {
 	if err != nil {
 		return nil // reasons are optional
 	}
-	cluster, all, read := Of(c, k, c.Candidates()), map[string]Wait{}, map[string]bool{}
+	cluster, all, read := Of(c, k, gateway.CandidatesOf(c.MembersWithFeatures())), map[string]Wait{}, map[string]bool{}
 	for _, name := range jobs {
 		if read[name] || len(read) == maxWaits {
 			continue
@@ -182,4 +199,17 @@ func AddWaits(c *gateway.Client, records []*orrerypb.ExecutionRecord, list []api
 			x.Reason = cmp.Or(x.Reason, "waits") + ": " + x.WaitsFor
 		}
 	}
+}
+
+// UpgradeWarnings warns if a job would wait, or leave members out, until they are upgraded.
+func UpgradeWarnings(p orrery.Placement, members []orrery.Candidate) []string {
+	p.Uses = nil // other members than the leader do not know them
+	switch upgrades := placement.Upgrades(p, members); {
+	case upgrades == "":
+	case !slices.ContainsFunc(members, p.Suits):
+		return []string{"waits: " + upgrades}
+	case p.Count() != 1:
+		return []string{"leaves members out: " + upgrades}
+	}
+	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 )
 
@@ -24,6 +25,7 @@ type Gateway struct {
 	vault  *vault.Vault
 
 	rightsChanged func()
+	leaderMembers func(*Client) []api.Member
 
 	confirmedIndex atomic.Uint64 // the highest log index that this member has confirmed to a client
 	settingsIndex  atomic.Uint64 // likewise, for changes to the settings and pauses
@@ -41,12 +43,15 @@ type Options struct {
 	// RightsChanged is called after each write of a token or a scope through this member. It may be nil.
 	RightsChanged func()
 
+	// LeaderMembers returns the leader's [Client.Members]. nil: it is never asked.
+	LeaderMembers func(*Client) []api.Member
+
 	OpenArchive OpenArchive // nil: reads end with the state
 }
 
 // New returns the gateway of a member.
 func New(m Member, o Options) *Gateway {
-	g := &Gateway{member: m, self: m.Self().Name, vault: o.Vault, rightsChanged: o.RightsChanged}
+	g := &Gateway{member: m, self: m.Self().Name, vault: o.Vault, rightsChanged: o.RightsChanged, leaderMembers: o.LeaderMembers}
 	g.archives.open = o.OpenArchive
 	if g.vault == nil {
 		g.vault = vault.New(nil)

@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -111,8 +112,26 @@ func (c *Client) Members() []api.Member {
 	for i, m := range members {
 		r := reports[m.Name]
 		members[i].Resources, members[i].RunAs, members[i].Outdated = r.Resources, r.RunAs, r.NoParams
+		members[i].Missing = placement.FeatureNames(r.Missing)
 	}
 	return slices.DeleteFunc(members, func(m api.Member) bool { return !c.SeesMember(m) })
+}
+
+// MembersWithFeatures is [Client.Members], with what they cannot run also on other members than the leader. It asks
+// the leader only while their versions differ.
+func (c *Client) MembersWithFeatures() []api.Member {
+	members := c.Members()
+	if c.gateway.leaderMembers == nil || !slices.ContainsFunc(members, func(m api.Member) bool { return m.Version != members[0].Version }) {
+		return members
+	}
+	reported := map[string]api.Member{}
+	for _, m := range c.gateway.leaderMembers(c) {
+		reported[m.Name] = m
+	}
+	for i, m := range members {
+		members[i].Missing, members[i].Outdated = reported[m.Name].Missing, reported[m.Name].Outdated
+	}
+	return members
 }
 
 // SeesMember reports whether a member is among [Client.Members].
@@ -150,7 +169,7 @@ func DisconnectedOf(members []api.Member) (all []orrery.Candidate) {
 func candidateOf(m api.Member) orrery.Candidate {
 	return orrery.Candidate{
 		Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: m.Resources, Remote: m.Remote.ToDomain(),
-		NoParams: m.Outdated, RunAs: m.RunAs, UsersUnknown: m.Resources == nil && m.RunAs == "",
+		NoParams: m.Outdated, Missing: placement.ParseFeatures(m.Missing), RunAs: m.RunAs, UsersUnknown: m.Resources == nil && m.RunAs == "",
 	}
 }
 

@@ -112,7 +112,7 @@ func (c *Client) Usages(names []string) (map[string]*api.Usage, error) {
 func claims(of []*orrerypb.ResourceUser) []api.Claim {
 	all := make([]api.Claim, len(of))
 	for i, c := range of {
-		all[i] = api.Claim{Job: c.GetJob(), Execution: api.FormatID(c.GetExecution()), Amount: c.GetAmount()}
+		all[i] = api.Claim{Job: c.GetJob(), Execution: api.FormatID(c.GetExecution()), Amount: c.GetAmount(), Test: c.GetTest()}
 	}
 	return all
 }

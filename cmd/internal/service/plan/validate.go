@@ -24,7 +24,7 @@ type roster struct {
 }
 
 func rosterOf(c *gateway.Client) roster {
-	members := c.Members()
+	members := c.MembersWithFeatures()
 	alive := gateway.CandidatesOf(members)
 	return roster{alive, gateway.AsOrdinary(alive), gateway.DisconnectedOf(members)}
 }
@@ -71,6 +71,8 @@ func checkInCluster(c *gateway.Client, members roster, j *api.Job, job orrery.Jo
 	}
 	if why := shortfall(members, job, cfg); why != "" {
 		warnings = append(warnings, "waits: "+why)
+	} else {
+		warnings = append(warnings, explain.UpgradeWarnings(job.Placement(cfg), members.alive)...)
 	}
 	warnings = append(warnings, missingSecrets(c, job)...)
 	return job, append(warnings, j.Warnings(job, cfg, time.Now())...), nil

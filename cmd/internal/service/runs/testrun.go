@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -18,12 +19,14 @@ import (
 // maxTestTime limits a test run whose browser tab was left open, or whose agent died.
 const maxTestTime = time.Hour
 
-// Test is one run of a job that is not saved. It runs on one member, outside the cluster's state.
+// Test is one run of a job that is not saved. It runs on one member. The cluster's state only knows the resources that it holds.
 type Test struct {
 	Attempt *orrerypb.RunAttempt // complete after Confine
 
 	job       orrery.Job
 	placement orrery.Placement
+	shared    map[string]int64 // what it uses of the cluster's resources
+	lostAfter time.Duration
 }
 
 // NewTest checks that the caller may run a valid job with some values. k must be the latest catalog: it confines the run.
@@ -56,18 +59,24 @@ func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[st
 	if item != nil {
 		params = wire.FromGiven(wire.ToGiven(params).With(item.Given()))
 	}
-	for _, name := range slices.Sorted(maps.Keys(job.Uses)) {
-		if _, ofCluster := k.Capacities[name]; ofCluster {
-			return nil, orrery.Errorf(orrery.Conflict, "job %q uses %s, which a test run cannot hold: save the job and run it, or remove uses.%[2]s for the test", job.Name, name)
-		}
+	shared := maps.Clone(job.Uses)
+	maps.DeleteFunc(shared, func(name string, _ int64) bool { _, ofCluster := k.Capacities[name]; return !ofCluster })
+	holds := len(shared) > 0
+	if holds && !k.CanHoldForTests() {
+		return nil, orrery.Errorf(orrery.Conflict, "job %q uses %s, which a test run cannot hold until all servers are upgraded: save the job and run it, or remove uses.%[2]s for the test",
+			job.Name, slices.Min(slices.Collect(maps.Keys(shared))))
 	}
-	job.Uses = nil // a test holds nothing of its member either
-	placement := job.Placement(k.Config)
-	placement.Confinement = k.Confine(&job)
-	return &Test{job: job, placement: placement, Attempt: wire.TranslateLegacy(&orrerypb.RunAttempt{
+	job.Uses = nil // a test holds nothing of its member
+	where := job.Placement(k.Config)
+	where.Confinement = k.Confine(&job)
+	if holds {
+		where.Needs |= placement.TestsWithHolding
+	}
+	return &Test{job: job, placement: where, shared: shared, lostAfter: k.Config.WithDefaults().LostAfter, Attempt: wire.TranslateLegacy(&orrerypb.RunAttempt{
 		Job: job.Name, Cause: uint32(orrery.CauseManual), Date: int32(job.DateAt(k.Config, time.Now())),
 		Executor: job.Executor, ExecutorConfig: job.AttemptOptions(), Secrets: secrets, Params: params, Legacy: job.Legacy, SlashParams: jobs.SlashParams(job),
 		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestTime), maxTestTime)), KillGraceNs: int64(job.KillGrace),
+		Exclusive: holds, Restartable: holds, // the member's lease ends it
 	})}, nil
 }
 

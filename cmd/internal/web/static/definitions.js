@@ -51,7 +51,9 @@ export const definitions = (kind, signal) => panel({
 const some = (lead, links, all) => all > 0 && h("p", null, lead, links.slice(0, named).map((link, i) => [i > 0 && ", ", link]), all > named && ` and ${plural(all - named, "other")}`);
 
 /** @param {import("../api").Claim} claim */
-const claim = ({ job, execution, amount }) => h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`, amount > 1 && ` (${amount})`);
+const claim = ({ job, execution, amount, test }) => (test
+  ? h("span", null, `a test run of ${job}`, amount > 1 && ` (${amount})`)
+  : h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`, amount > 1 && ` (${amount})`));
 
 /** @param {NamedView} view */
 function row({ kind, name, definition, text, warnings, users = [], all_users: all = 0, usage, by }) {

@@ -1,0 +1,64 @@
+package job
+
+import (
+	"strings"
+
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+)
+
+// optionFeatures has the options that the first release ignores, by executor or processor. A whole processor has the option "".
+var optionFeatures = map[[2]string]placement.Features{
+	{option.ExecutorShell, "keep_children"}: placement.EarlyOptions,
+	{"syslog", ""}:                          placement.EarlyOptions,
+	{"fluent", ""}:                          placement.EarlyOptions,
+	{option.ExecutorHTTP, "idempotencyKey"}: placement.DeliveryOptions,
+	{option.ExecutorHTTP, "redirectPost"}:   placement.DeliveryOptions,
+	{"syslog", "framing"}:                   placement.DeliveryOptions,
+	{"fluent", "sharedKeyFile"}:             placement.DeliveryOptions,
+}
+
+// variableFeatures has the variables that the first release does not set.
+var variableFeatures = map[string]placement.Features{
+	"ORRERY_DATE":    placement.RunVariables,
+	"ORRERY_CLUSTER": placement.RunVariables,
+	"ORRERY_RESULTS": placement.RunVariables,
+	"ORRERY_INDEX":   placement.IndexVariables,
+	"ORRERY_TOTAL":   placement.IndexVariables,
+}
+
+// needs returns what the job's options need of a member's release. A variable that only a script reads is not seen.
+func (j Job) needs() (needs placement.Features) {
+	if j.Legacy { // it ran on the members of its time
+		return 0
+	}
+	if j.mayNameSecrets() && len(option.SecretNames(j.Executor, j.ExecutorConfig)) > 0 {
+		needs |= placement.Secrets
+	}
+	if j.HasArguments() {
+		needs |= placement.Arguments
+	}
+	for name, text := range j.ExecutorConfig {
+		needs |= optionFeatures[[2]string{j.Executor, name}] | variablesIn(text)
+	}
+	for processor, options := range j.Processors {
+		needs |= optionFeatures[[2]string{processor, ""}]
+		for name := range options {
+			needs |= optionFeatures[[2]string{processor, name}]
+		}
+	}
+	return needs
+}
+
+// variablesIn returns the features of the variables that a text names.
+func variablesIn(text string) (needs placement.Features) {
+	if !strings.Contains(text, "ORRERY_") {
+		return 0
+	}
+	for variable, feature := range variableFeatures {
+		if strings.Contains(text, variable) {
+			needs |= feature
+		}
+	}
+	return needs
+}

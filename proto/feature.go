@@ -1,0 +1,34 @@
+package proto
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// OfferedFeatures returns what the sender of a heartbeat can run. Members up to 1.1.0 do not say, so their release is
+// inferred from what they do send.
+func OfferedFeatures(h *orrerypb.Heartbeat) orrery.Features {
+	switch {
+	case h.GetFeatures() != 0:
+		return orrery.Features(h.GetFeatures())
+	case h.GetKnowsParams() && h.GetKnowsItems():
+		return placement.FeaturesOf(placement.Release110)
+	case h.GetKnowsParams():
+		return placement.FeaturesOf(placement.Release100)
+	case h.GetBoot() != "", slices.Contains(h.GetExecutors(), orrery.ExecutorGRPC): // not every system has a boot id
+		return placement.FeaturesOf(placement.Release48d6b2b)
+	}
+	return placement.FeaturesOf(placement.Release1879a41)
+}
+
+// ParentFeatures returns what an execution of a job needs of its members to take what its parents have handed on. x may be nil.
+func ParentFeatures(x *orrerypb.ExecutionRecord, job *orrery.Job) orrery.Features {
+	sealed := slices.ContainsFunc(x.GetParents(), func(p *orrerypb.Parent) bool { return len(p.GetSealed().GetSealed()) > 0 })
+	if sealed && job.TakesParams() {
+		return placement.SecretResults
+	}
+	return 0
+}
