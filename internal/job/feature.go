@@ -38,6 +38,11 @@ func (j Job) needs() (needs placement.Features) {
 	if j.HasArguments() {
 		needs |= placement.Arguments
 	}
+	for _, p := range j.Params {
+		if p.Slash == SlashAllow {
+			needs |= placement.Slashes
+		}
+	}
 	for name, text := range j.ExecutorConfig {
 		needs |= optionFeatures[[2]string{j.Executor, name}] | variablesIn(text)
 	}

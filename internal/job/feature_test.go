@@ -14,6 +14,7 @@ func TestWhatOptionsNeedOfAMember(t *testing.T) {
 		placement.EarlyOptions:   {Processors: map[string]options{"syslog": {}}},
 		placement.RunVariables:   {Executor: "shell", ExecutorConfig: options{"command": "echo a=1 >$ORRERY_RESULTS"}},
 		placement.IndexVariables: {Executor: "shell", ExecutorConfig: options{"command": "part ${ORRERY_INDEX}"}},
+		placement.Slashes:        {Params: Params{"repo": {Slash: SlashAllow}}},
 		placement.Arguments:      {Executor: "docker", ExecutorConfig: options{"args": "a"}},
 
 		placement.DeliveryOptions: {Executor: "http", ExecutorConfig: options{"redirectPost": "true"}},

@@ -27,6 +27,7 @@ const (
 	ListResults                           // results that are long enough for a list of items
 	WholeHandOver                         // the next jobs get stdout alone, and results that contain a secret
 	TestsWithHolding                      // its test runs hold the cluster's resources
+	Slashes                               // parameters with slash: allow
 )
 
 // Release is a release of Orrery. Later ones are greater.
@@ -65,6 +66,7 @@ var features = []feature{
 	{ListResults, Release110, "list_results", "jobs that hand on a list of items"},
 	{WholeHandOver, Release110, "whole_hand_over", "jobs whose whole output is handed on"},
 	{TestsWithHolding, ThisRelease, "test_resources", "tests that use a resource of the cluster"},
+	{Slashes, ThisRelease, "slash", "jobs with slash: allow"},
 }
 
 // preferred are the features that only some runs turn out to need. Members that lack them are chosen last, not never:
@@ -77,6 +79,9 @@ func FeaturesOf(r Release) (all Features) {
 		if f.since <= r {
 			all |= f.bit
 		}
+	}
+	if r == Release100 { // it refuses no slash; 1.1.0 began to
+		all |= Slashes
 	}
 	return all
 }
