@@ -92,10 +92,12 @@ var keyScenarios = map[string]string{
 }
 
 // otherRules gives a payroll the current rules between its due time under the former ones and that under these.
-const otherRules = `starts 2026-12-30T01:59:00Z
-lasts 25h
-job a cron "0 0 2 W#22 * *" for-date previous days except 01-06 rules 6
-at 5m put a cron "0 0 2 W#22 * *" for-date previous days except 01-06`
+// Enabling it computes its next due time from what is stored.
+const otherRules = `starts 2026-12-30T23:58:30Z
+job a cron "0 0,59 0,23 W#22 * *" for-date previous days except 01-06 rules 6
+at 40s put a cron "0 0,59 0,23 W#22 * *" for-date previous days except 01-06
+at 50s toggle a
+at 55s toggle a`
 
 // storedKeys are the keys that a simulated cluster only stores: it sends no mail, and all its processes are alike. The
 // promise jobs-linearizable breaks if a client reads the job back without the key. The value names the tests of the key's
