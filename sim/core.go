@@ -42,6 +42,18 @@ func (w *World) dropCutOffFromCore() {
 	}
 }
 
+// failLeadersDisk makes a disk error that stays with a leader outside the core strike at once. That leader hands over at its
+// first error, and the core can only settle afterwards. By chance alone, that might be at any later time.
+func (w *World) failLeadersDisk() {
+	isDiskError := func(f *scenario.Fault) bool { return f.Verb == scenario.DiskError }
+	for _, m := range w.members {
+		if m.leadsOutside(w.history) && slices.ContainsFunc(m.degradations, isDiskError) {
+			m.ledAtHeal = true
+			m.applyDegradations()
+		}
+	}
+}
+
 // leadsOutside reports whether m is outside the core, and works as the leader.
 func (m *member) leadsOutside(h *promise.History) bool {
 	if h.InCore(m.name) || !m.server || !m.up() || m.lane.paused {

@@ -64,6 +64,7 @@ func (m *member) applyDegradations() {
 			config.RotPPM = min(config.RotPPM+uint32(f.Chance), netsim.Million)
 		case scenario.DiskError:
 			config.FailPPM = min(config.FailPPM+uint32(f.Chance), netsim.Million)
+			config.FailNext = m.ledAtHeal
 		}
 	}
 	if drag > 1 { // a sync in progress keeps its duration, so slow disks are not stretched further

@@ -35,6 +35,7 @@ type member struct {
 	targetOffset  time.Duration     // intended offset now; a drift adds to it
 	booted        time.Duration     // its clock at power-on; the start of Boot
 	degradations  []*scenario.Fault // current faults of clocks, disk and speed, and lies
+	ledAtHeal     bool              // it led outside the core when that was healed
 	slow          scenario.Range    // delay after each action of its agent, from all of them
 	tearGen       int               // counts tear faults; a change disarms the pending one
 	onStart       []func()          // called when the agent has started

@@ -169,6 +169,7 @@ func (x executor) HealCore(core []string) {
 		m := x.named[name]
 		return !m.up() || m.stopping || m.outdated()
 	})
+	x.failLeadersDisk()
 	x.nemesis.stop()
 }
 

@@ -38,13 +38,14 @@ type Record struct {
 // Config is the speed and reliability of a disk. The zero value is instant and never fails
 // by itself.
 type Config struct {
-	Sync    netsim.Range // how long a sync takes
-	SlowPPM uint32       // probability in parts per million that a sync takes Slow instead
-	Slow    netsim.Range
-	FailPPM uint32 // probability in parts per million that a sync fails
-	RotPPM  uint32 // probability in parts per million that a record is corrupt when it is read
-	Full    bool   // every sync fails and leaves the old records
-	Lies    bool   // records reported as durable are only in memory, which no real disk does
+	Sync     netsim.Range // how long a sync takes
+	SlowPPM  uint32       // probability in parts per million that a sync takes Slow instead
+	Slow     netsim.Range
+	FailPPM  uint32 // probability in parts per million that a sync fails
+	RotPPM   uint32 // probability in parts per million that a record is corrupt when it is read
+	FailNext bool   // the next sync fails, whatever FailPPM says
+	Full     bool   // every sync fails and leaves the old records
+	Lies     bool   // records reported as durable are only in memory, which no real disk does
 }
 
 // DefaultConfig returns an SSD of a cloud machine: a sync takes a millisecond, except that
@@ -145,9 +146,10 @@ func (d *Disk) finish() {
 	switch broken := netsim.PPM(d.chance, d.config.FailPPM); {
 	case d.config.Full:
 		failure = errFull
-	case broken:
+	case broken, d.config.FailNext:
 		failure = errBroken
 	}
+	d.config.FailNext = false
 	for _, w := range finished {
 		for _, r := range w.records {
 			d.settle(r, failure)
