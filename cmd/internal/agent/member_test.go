@@ -113,7 +113,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		"raft":      {m.raftConfig(), []string{"Watch", "SnapshotEvery"}},
 		"notify":    {m.notifyConfig(notify.Hooks{Link: "a"}), nil},
 		"executor":  {runs, []string{"Command", "HangTimeout", "Attempt"}},
-		"api":       {m.apiOptions([]auth.Token{{}}, errNoServer), []string{"MaxRestore", "Issuer", "ClientID", "ClientSecret", "Callback", "Scopes", "Roots"}}, // a proxy's claims need no provider
+		"api":       {m.apiOptions([]auth.Token{{}}, errNoServer), []string{"MaxRestore", "Issuer", "ClientID", "ClientSecret", "Callback", "Scopes", "Audiences", "Roots"}}, // a proxy's claims need no provider
 		"its API":   {backend{m}.Self(), nil},
 		"telemetry": {telemetryOf(m.cfg), nil},
 		"actors":    {ports, []string{"Disk", "Records", "Status", "NoParams", "NoOffers", "Diverged", "Watcher", "Tags", "Remote"}},
