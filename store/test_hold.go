@@ -49,6 +49,9 @@ func (c *transaction) checkTestHold(h *orrerypb.TestHold) *orrerypb.Answer {
 			return refused
 		}
 		capacity, ok := c.s.catalog.Capacity(name)
+		if ok && h.Uses[name] > capacity {
+			return refuse(orrery.Conflict, "job %q uses %d of %s, but its capacity is %d: use less, or raise that with orrery resource set %[3]s", h.Job, h.Uses[name], name, capacity)
+		}
 		if used := inUse(c.t, c.meta, name); ok && used+h.Uses[name] > capacity {
 			return refuse(orrery.Conflict, "job %q uses %d of %s, and %d of %d are in use: test it when that is free; orrery resource queue %[3]s shows the holders",
 				h.Job, h.Uses[name], name, used, capacity)

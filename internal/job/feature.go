@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // optionFeatures has the options that the first release ignores, by executor or processor. A whole processor has the option "".
@@ -27,6 +28,8 @@ var variableFeatures = map[string]placement.Features{
 	"ORRERY_TOTAL":   placement.IndexVariables,
 }
 
+var slashFeatures = map[Slash]placement.Features{SlashAllow: placement.Slashes, SlashRefuse: placement.RefusedSlashes}
+
 // needs returns what the job's options need of a member's release. A variable that only a script reads is not seen.
 func (j Job) needs() (needs placement.Features) {
 	if j.Legacy { // it ran on the members of its time
@@ -38,10 +41,11 @@ func (j Job) needs() (needs placement.Features) {
 	if j.HasArguments() {
 		needs |= placement.Arguments
 	}
-	for _, p := range j.Params {
-		if p.Slash == SlashAllow {
-			needs |= placement.Slashes
-		}
+	for _, p := range j.AllParams() {
+		needs |= slashFeatures[p.Slash]
+	}
+	if j.Rules == schedule.Rules6 && len(unsaidSlashes(j)) > 0 {
+		needs |= placement.FormerSlashes
 	}
 	for name, text := range j.ExecutorConfig {
 		needs |= optionFeatures[[2]string{j.Executor, name}] | variablesIn(text)

@@ -15,6 +15,8 @@ func TestWhatOptionsNeedOfAMember(t *testing.T) {
 		placement.RunVariables:   {Executor: "shell", ExecutorConfig: options{"command": "echo a=1 >$ORRERY_RESULTS"}},
 		placement.IndexVariables: {Executor: "shell", ExecutorConfig: options{"command": "part ${ORRERY_INDEX}"}},
 		placement.Slashes:        {Params: Params{"repo": {Slash: SlashAllow}}},
+		placement.RefusedSlashes: {Params: Params{"repo": {Slash: SlashRefuse}}},
+		placement.FormerSlashes:  {Rules: 6, Params: Params{"repo": {}}, ExecutorConfig: map[string]string{"url": `http://h/{{param "repo"}}/x`}},
 		placement.Arguments:      {Executor: "docker", ExecutorConfig: options{"args": "a"}},
 
 		placement.DeliveryOptions: {Executor: "http", ExecutorConfig: options{"redirectPost": "true"}},

@@ -26,8 +26,10 @@ const (
 	SecretResults                         // it seals results, and opens sealed ones
 	ListResults                           // results that are long enough for a list of items
 	WholeHandOver                         // the next jobs get stdout alone, and results that contain a secret
+	RefusedSlashes                        // parameters with slash: refuse
 	TestsWithHolding                      // its test runs hold the cluster's resources
 	Slashes                               // parameters with slash: allow
+	FormerSlashes                         // the same, by the rules of 1.0.0
 )
 
 // Release is a release of Orrery. Later ones are greater.
@@ -65,13 +67,15 @@ var features = []feature{
 	{SecretResults, Release110, "secret_results", "jobs that hand on or take a secret result"},
 	{ListResults, Release110, "list_results", "jobs that hand on a list of items"},
 	{WholeHandOver, Release110, "whole_hand_over", "jobs whose whole output is handed on"},
+	{RefusedSlashes, Release110, "refused_slash", "jobs with slash: refuse"},
 	{TestsWithHolding, ThisRelease, "test_resources", "tests that use a resource of the cluster"},
 	{Slashes, ThisRelease, "slash", "jobs with slash: allow"},
+	{FormerSlashes, ThisRelease, "former_slash", "jobs of 1.0.0 with a / in a value"},
 }
 
 // preferred are the features that only some runs turn out to need. Members that lack them are chosen last, not never:
 // most such jobs ran there before the upgrade.
-const preferred = WholeHandOver
+const preferred = WholeHandOver | FormerSlashes
 
 // FeaturesOf returns what the members of a release can run.
 func FeaturesOf(r Release) (all Features) {
@@ -81,7 +85,7 @@ func FeaturesOf(r Release) (all Features) {
 		}
 	}
 	if r == Release100 { // it refuses no slash; 1.1.0 began to
-		all |= Slashes
+		all |= Slashes | FormerSlashes
 	}
 	return all
 }

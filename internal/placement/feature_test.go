@@ -11,7 +11,7 @@ func TestEachFeatureHasItsRow(t *testing.T) {
 			t.Errorf("row %d is %+v", i, f)
 		}
 	}
-	for release, want := range map[Release]Features{Release1879a41: 0x1, Release48d6b2b: 0x7, Release100: 0x80ff, Release110: 0x3fff} {
+	for release, want := range map[Release]Features{Release1879a41: 0x1, Release48d6b2b: 0x7, Release100: 0x300ff, Release110: 0x7fff} {
 		if got := FeaturesOf(release); got != want {
 			t.Errorf("release %d offers %#x, and was released with %#x", release, got, want)
 		}
