@@ -53,6 +53,26 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}}, nil
 }
 
+// withDroppedKeys returns a request with the rules of the stored job, and its keys that choose a rule, if a member of an older
+// release has read the job: it drops these. Any other request is returned as it is.
+func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrerypb.Author) *orrerypb.PutJobRequest {
+	if request.GetKnowsRules() || author.GetMember() == "" || e.Definition == nil || request.GetJob() == nil {
+		return request
+	}
+	request = proto.CloneOf(request)
+	job, stored := request.Job, e.Definition.Record.GetJob()
+	job.Rules = cmp.Or(job.Rules, stored.GetRules())
+	if len(job.Uses) > 0 {
+		job.ResourceQueue = cmp.Or(job.ResourceQueue, stored.GetResourceQueue())
+	}
+	for name, p := range job.Params {
+		if p != nil {
+			p.Slash = cmp.Or(p.Slash, stored.GetParams()[name].GetSlash())
+		}
+	}
+	return request
+}
+
 // withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns the
 // job to store: sent, which is the same job, with those months.
 func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {

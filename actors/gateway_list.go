@@ -55,7 +55,7 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 	if backfill := r.body.GetStartBackfill(); backfill != nil {
 		command, err = list.backfill(backfill, at)
 	} else {
-		command, err = list.command(r.body.GetWriteJobs(), func(read JobRead) jobEdit { return g.edit(read, at) })
+		command, err = list.command(r.body.GetWriteJobs(), r.body.GetAuthor(), func(read JobRead) jobEdit { return g.edit(read, at) })
 	}
 	if err == nil {
 		if g.waitsForVersion(r, command, m.Version) {
@@ -79,10 +79,11 @@ func (l *pendingList) backfill(request *orrerypb.StartBackfillRequest, at time.T
 	return &orrerypb.Command{Revision: l.reads[0].Catalog.Revision(), Body: &orrerypb.Command_StartBackfill{StartBackfill: start}}, err
 }
 
-func (l *pendingList) command(request *orrerypb.WriteJobsRequest, edit func(JobRead) jobEdit) (*orrerypb.Command, error) {
+func (l *pendingList) command(request *orrerypb.WriteJobsRequest, author *orrerypb.Author, edit func(JobRead) jobEdit) (*orrerypb.Command, error) {
 	list := &orrerypb.WriteJobs{Memo: request.GetMemo()}
 	for i, put := range request.GetPuts() {
-		command, err := edit(l.reads[i]).put(put)
+		e := edit(l.reads[i])
+		command, err := e.put(e.withDroppedKeys(put, author))
 		if err != nil {
 			return nil, orrery.Errorf(orrery.CodeOf(err), "job %s: %v", put.GetJob().GetName(), err)
 		}

@@ -141,7 +141,7 @@ func (g *Gateway) jobRead(m JobRead) {
 	var err error
 	switch b := r.body.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
-		command.Body, err = edit.put(b.PutJob)
+		command.Body, err = edit.put(edit.withDroppedKeys(b.PutJob, r.body.GetAuthor()))
 		if b.PutJob.GetRunOnCreate() {
 			r.write.date = wire.ToJob(b.PutJob.GetJob()).DateAt(m.Config, edit.at)
 		}

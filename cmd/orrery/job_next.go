@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
+	domain "github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // maxOccurrences limits a preview. It covers almost three hours of a job that is due every second.
@@ -95,6 +96,9 @@ func scheduleInFiles(cmd *cobra.Command, files []string, name string, cfg orrery
 	jobs, err := validate(all, cfg)
 	for _, job := range jobs {
 		if job.Name == name {
+			if job.Rules == 0 && domain.CountsWorkingDates(job) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "note: by the current rules; if an earlier release has stored the job, orrery job next %s shows its dates\n", name)
+			}
 			return job.ScheduleSpec(api.WithNamed(cfg, all.named()), time.Now()), nil
 		}
 	}

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -152,7 +153,7 @@ func pauseSetCommand() *cobra.Command {
 }
 
 // beginNow makes a single pause begin now. One that is in force keeps its start, so that it goes on holding the due times
-// that it has held.
+// that it has held, and holds no more than before unless it is told to.
 func beginNow(ctx context.Context, c *client.Client, p *api.Named) {
 	now := time.Now().UTC().Truncate(time.Second)
 	p.From.Time = now
@@ -161,6 +162,9 @@ func beginNow(ctx context.Context, c *client.Client, p *api.Named) {
 			p.Until.Time, p.For = now.Add(time.Duration(p.For)), 0
 		}
 		p.From.Time = former.Window.From.UTC()
+		if p.Members == nil {
+			p.Holds = cmp.Or(p.Holds, former.Definition.Holds)
+		}
 	}
 }
 

@@ -58,7 +58,10 @@ func TestDefinitionsOfVersion6KeepTheirMeaning_upgrade(t *testing.T) {
 	s.pipe(definitions, "job plan -f - -o json", exitOK, `"action": "none"`)
 	s.apply(definitions)
 	check(2)
+	s.do("pause set freeze --for 2h --jobs report")
+	s.do("pause get freeze", "holds: due")
 
+	definitions = strings.Replace(definitions, "jobs: [report]}", "jobs: [report], holds: due}", 1)
 	s.do("resource set db 0")
 	waiting := s.id("job run invoice -p customer=42")
 	s.apply(`{name: invoice, params: {client: {}}, uses: {db: 1}, command: 'echo "for client $client"'}`, "keeps the former definition")
@@ -73,4 +76,26 @@ func TestDefinitionsOfVersion6KeepTheirMeaning_upgrade(t *testing.T) {
 	s.pipe("", "job run dispatch -p repo=acme/shop --wait", exitFailed, "slash: allow")
 	s.apply(strings.Replace(definitions, "{repo: {}}", "{repo: {slash: allow}}", 1))
 	check(3)
+}
+
+// The leader of 1.0.0 would confirm a list with keys that it does not know, and ignore them.
+func TestALeaderOfVersion6GetsNoNewKeys_upgrade(t *testing.T) {
+	former := longtest.Former(t)
+	t.Parallel()
+	programs, err := live.Build{}.Make(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster, err := live.New(live.Options{Programs: programs, Servers: 1, Agents: 1, Direct: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { cluster.Close() })
+	server, worker := cluster.Members()[0], cluster.Members()[1]
+	server.Upgrade(former)
+	session{t, server.URL(), t.TempDir()}.start(server)
+	s := session{t, worker.URL(), t.TempDir()}
+	s.start(worker)
+	s.apply("{name: old, schedule: '@daily', command: 'true'}")
+	s.pipe("{name: new, schedule: '@daily', command: 'true', rules: 8}", "job apply -f - --patience 1s", exitUnavailable, "needs version 8")
 }

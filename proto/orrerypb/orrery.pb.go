@@ -16106,7 +16106,8 @@ type PutJobRequest struct {
 	Job           *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	CheckVersion  uint64                 `protobuf:"varint,2,opt,name=check_version,json=checkVersion,proto3" json:"check_version,omitempty"`
 	RunOnCreate   bool                   `protobuf:"varint,3,opt,name=run_on_create,json=runOnCreate,proto3" json:"run_on_create,omitempty"`
-	Tally         *Tally                 `protobuf:"bytes,4,opt,name=tally,proto3" json:"tally,omitempty"` // to import if the job is created
+	Tally         *Tally                 `protobuf:"bytes,4,opt,name=tally,proto3" json:"tally,omitempty"`                                // to import if the job is created
+	KnowsRules    bool                   `protobuf:"varint,280,opt,name=knows_rules,json=knowsRules,proto3" json:"knows_rules,omitempty"` // the member that has read the job knows rules, slash and resource_queue; older ones drop them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -16167,6 +16168,13 @@ func (x *PutJobRequest) GetTally() *Tally {
 		return x.Tally
 	}
 	return nil
+}
+
+func (x *PutJobRequest) GetKnowsRules() bool {
+	if x != nil {
+		return x.KnowsRules
+	}
+	return false
 }
 
 type JobRequest struct {
@@ -23099,12 +23107,14 @@ const file_orrery_proto_rawDesc = "" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x02 \x01(\bR\n" +
-	"consistent\"\xa2\x01\n" +
+	"consistent\"\xc4\x01\n" +
 	"\rPutJobRequest\x12 \n" +
 	"\x03job\x18\x01 \x01(\v2\x0e.orrery.v1.JobR\x03job\x12#\n" +
 	"\rcheck_version\x18\x02 \x01(\x04R\fcheckVersion\x12\"\n" +
 	"\rrun_on_create\x18\x03 \x01(\bR\vrunOnCreate\x12&\n" +
-	"\x05tally\x18\x04 \x01(\v2\x10.orrery.v1.TallyR\x05tally\"E\n" +
+	"\x05tally\x18\x04 \x01(\v2\x10.orrery.v1.TallyR\x05tally\x12 \n" +
+	"\vknows_rules\x18\x98\x02 \x01(\bR\n" +
+	"knowsRules\"E\n" +
 	"\n" +
 	"JobRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +

@@ -2,11 +2,14 @@ package httpapi_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -109,6 +112,57 @@ func TestAJobKeepsItsRulesUntilItIsChanged(t *testing.T) {
 		t.Errorf("after their changes, the jobs have the rules %v", got)
 	}
 	w.a.ask("GET", "/v1/pauses/freeze", "").want(200, `"rules":8`)
+}
+
+func TestAFileThatUndoesADisableKeepsTheRules(t *testing.T) {
+	w := upgradedThrough(t, 6, 8)
+	w.a.ask("POST", "/v1/jobs/dispatch/toggle", "").want(200, "")
+	if got := w.planOf(dispatch); !slices.Equal(got.Fields, []string{"disabled"}) || got.Cautions != nil || strings.Contains(fmt.Sprint(got.Warnings), "fails its run") {
+		t.Errorf("%+v", got)
+	}
+	w.a.ask("POST", "/v1/jobs:apply?scope=shop", "["+dispatch+"]").want(200, `"action":"update"`)
+	if got := w.rulesOf("dispatch"); got != 6 {
+		t.Errorf("rules %d", got)
+	}
+}
+
+func TestAVersionIsRestoredWithItsRules(t *testing.T) {
+	w := upgradedThrough(t, 6, 8)
+	w.a.ask("POST", "/v1/jobs", strings.Replace(payroll, "{", `{"rules":8,`, 1)).want(201, "")
+	for _, c := range []struct {
+		version uint64
+		rules   int
+	}{{1, 6}, {2, 0}} {
+		versions := as[[]api.Version](w.a.ask("GET", "/v1/jobs/payroll/versions", ""))
+		definition, _ := json.Marshal(versions[slices.IndexFunc(versions, func(v api.Version) bool { return v.Version == c.version })].Job.Definition())
+		w.a.ask("POST", "/v1/jobs:apply", "["+string(definition)+"]").want(200, `"action":"update"`)
+		if got := w.rulesOf("payroll"); got != c.rules {
+			t.Errorf("version %d: rules %d", c.version, got)
+		}
+	}
+}
+
+func TestAJobKeepsTheKeysThatAnOlderMemberDrops(t *testing.T) {
+	w := newWorld(t)
+	w.a.ask("POST", "/v1/jobs", `{"name":"a","schedule":"0 2 W#1 * *","for_date":"previous","days":{"except":["01-01"]},"rules":6,
+		"uses":{"slots":1},"resource_queue":20,"params":{"repo":{"default":"","slash":"allow"}},"command":"true"}`).want(201, "")
+	edit := as[api.Job](w.a.ask("GET", "/v1/jobs/a", ""))
+	edit.Owner, edit.Rules, edit.ResourceQueue, edit.Params = "ops", 0, 0, api.Params{"repo": {Default: edit.Params["repo"].Default}}
+	read, _ := edit.ToDomain(orrery.ClusterConfig{})
+	put := &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(read)}}
+	if response, err := w.a.Ask(t.Context(), &orrerypb.Request{Author: &orrerypb.Author{Who: "old", Member: "old", Admin: true}, Body: put}); err != nil || response.GetAnswer().GetCode() != "" {
+		t.Fatal(response, err)
+	}
+	if got := as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")); got.Owner != "ops" || got.Rules != 6 || got.ResourceQueue != 20 || got.Params["repo"].Slash != "allow" {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestDuringAnUpgradeAChangeKeepsTheRules(t *testing.T) {
+	w := upgradedThrough(t, 7)
+	if got := w.planOf(edited(payroll)); !slices.Equal(got.Fields, []string{"description"}) || got.Cautions != nil {
+		t.Errorf("%+v", got)
+	}
 }
 
 func TestRulesCanBeNamed(t *testing.T) {

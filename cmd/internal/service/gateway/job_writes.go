@@ -69,6 +69,9 @@ func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err err
 	if err := c.sign(request); err != nil {
 		return nil, err
 	}
+	if err := c.checkSupported(request); err != nil {
+		return nil, NothingChanged{orrery.Errorf(orrery.CodeOf(err), "%v", err)}
+	}
 	if len(all.Puts)+len(all.Deletes) == 0 && request.RequestId == "" {
 		return all.Memo, nil
 	}

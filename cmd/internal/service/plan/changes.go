@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -34,9 +35,19 @@ func (l *List) decode(j *listedJob) change {
 		current := l.existing[j.name]
 		return change{name: j.name, action: api.ActionDelete, job: gateway.DefinitionOf(current.view()), version: current.version}
 	}
-	read := j.source.Read()
+	read := l.read(j)
 	job, _ := read.Job.ToDomain(l.catalog.Config) // validated by addJob
 	return l.compare(read, job)
+}
+
+// read returns the definition of a job, with the rules that it keeps of the existing one.
+func (l *List) read(j *listedJob) *definition.Definition {
+	read := j.source.Read()
+	if l.existing[j.name].keepsRules() {
+		job, _ := read.Job.ToDomain(l.catalog.Config) // validated by addJob
+		read.Job.Rules = cmp.Or(read.Job.Rules, int(keptRules(l.existing[j.name].view(), job, l.catalog)))
+	}
+	return read
 }
 
 func (l *List) decodeAll(some []*listedJob) (all []change) {
@@ -61,7 +72,7 @@ func (l *List) describe(j *listedJob) api.Change {
 		l.existing[j.name].addWaiting(&shown, orrery.Job{})
 		return shown
 	}
-	read, cfg := j.source.Read(), l.catalog.Config
+	read, cfg := l.read(j), l.catalog.Config
 	job, warnings, err := l.validate(&read.Job)
 	if err != nil { // the cluster has changed since addJob accepted the job
 		job, _ = read.Job.ToDomain(cfg)

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 
@@ -59,10 +58,10 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 		}
 		current, desired = hide(current), shown
 	}
-	if !v.GetRecord().GetLegacyKnown() && reflect.DeepEqual(current.Params, withoutOrder(current.Params)) { // an earlier release kept no order, so its unchanged files stay unchanged
-		desired.Params = withoutOrder(desired.Params)
+	if !v.GetRecord().GetLegacyKnown() && reflect.DeepEqual(current.Params, api.WithoutOrder(current.Params)) { // an earlier release kept no order, so its unchanged files stay unchanged
+		desired.Params = api.WithoutOrder(desired.Params)
 	}
-	ch.action, ch.fields = api.ActionUpdate, api.Differing(withExplicitDefaults(current, cfg), withExplicitDefaults(desired, cfg))
+	ch.action, ch.fields = api.ActionUpdate, api.Differing(api.WithExplicitDefaults(current, cfg), api.WithExplicitDefaults(desired, cfg))
 	if omitsOnlyRules(ch.fields, current, job) {
 		ch.action, ch.fields = api.ActionNone, nil
 		ch.job.Legacy, ch.job.Rules, ch.job.Former = current.Legacy, current.Rules, current.Former
@@ -89,15 +88,6 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 	return ch
 }
 
-// withExplicitDefaults returns a job with its defaults filled in, but with its executor options as written, since compat: dkron
-// would translate them. So is its history: no number keeps as much as the default.
-func withExplicitDefaults(job orrery.Job, cfg orrery.ClusterConfig) api.Job {
-	options, history := job.ExecutorConfig, job.History
-	job = job.WithDefaults(cfg)
-	job.ExecutorConfig, job.History = options, history
-	return api.FromDomain(job)
-}
-
 // detached returns a copy of a field's value, since the original keeps the whole job in memory.
 func detached(value any) any {
 	if value == nil {
@@ -118,6 +108,7 @@ type existingJob struct {
 	uid, version uint64
 	createdNs    int64
 	legacyKnown  bool // as in its record
+	hasRules     bool // its job names some
 	job          []byte
 
 	open, waiting, bookings int32 // its executions, those of them that have not started, and its bookings; see countWaiting
@@ -144,10 +135,13 @@ func newExistingJob(v *orrerypb.JobView) *existingJob {
 	for _, former := range state.GetFormerNames() {
 		e.formerNames = append(e.formerNames, former.GetName())
 	}
-	e.legacyKnown = v.GetRecord().GetLegacyKnown()
+	e.legacyKnown, e.hasRules = v.GetRecord().GetLegacyKnown(), job.GetRules() != 0
 	e.job, _ = proto.Marshal(job) // it was decoded from the same format
 	return e
 }
+
+// keepsRules reports whether the job exists, and may have earlier rules.
+func (e *existingJob) keepsRules() bool { return e != nil && e.hasRules }
 
 // view returns the definition, version and creation time of the job, or nil if e is nil.
 func (e *existingJob) view() *orrerypb.JobView {
@@ -157,14 +151,4 @@ func (e *existingJob) view() *orrerypb.JobView {
 	job := new(orrerypb.Job)
 	_ = proto.Unmarshal(e.job, job) // encoded by newExistingJob
 	return &orrerypb.JobView{State: &orrerypb.JobState{Name: e.name, Version: e.version}, Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs, LegacyKnown: e.legacyKnown}}
-}
-
-// withoutOrder returns a copy of parameters that have no positions.
-func withoutOrder(params orrery.Params) orrery.Params {
-	params = maps.Clone(params)
-	for name, p := range params {
-		p.Position = 0
-		params[name] = p
-	}
-	return params
 }

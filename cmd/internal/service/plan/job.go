@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -48,6 +49,15 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	if err != nil {
 		return j, invalidJob(read.Job.Name, err, check.FieldOf(err), mistakesOf(read, problemsOf(members, &read.Job, k.Config, err)))
 	}
+	if mayKeepRules(j.Job) {
+		stored, _ := c.PeekJob(j.Name) // a new job has none
+		if rules := keptRules(stored, j.Job, k); rules != 0 {
+			read.Job.Rules = int(rules)
+			if j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config); err != nil {
+				return j, invalidJob(j.Name, err, check.FieldOf(err), mistakesOf(read, []error{err}))
+			}
+		}
+	}
 	c.Warn(j.Name, slices.Concat(warnings, useWarnings(k, j.Job), agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job))...)
 	if name != "" && name != j.Name {
 		c.Warn(j.Name, "created as a copy: job "+name+", named in the path, is unchanged")
@@ -56,7 +66,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	if err := assignOwnScope(c, &j.Job, k); err != nil {
 		return j, err
 	}
-	c.Warn(j.Name, cautions(c, &read.Job, &j.Job, k.Config)...)
+	c.Warn(j.Name, cautions(c, &read.Job, j.Job, k.Config)...)
 	c.Warn(j.Name, slices.Concat(scopeWarnings(members, k, j.Job), workerWarnings(members, k, j.Job))...)
 	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, members.alive).Warnings(c, j.Job)...)
 	return j, nil
@@ -83,7 +93,7 @@ func (p *Planner) decodeJob(c *gateway.Client, t Text, name string) (*definition
 // Put creates or replaces the job. Unless version is 0, the stored one must have it. With run, a new job also runs.
 // invalid is the error of [Planner.ReadJob]: a retry still gets the answer to its first try, when the job was valid.
 func (j Job) Put(c *gateway.Client, k gateway.Catalog, invalid error, version uint64, run bool) (gateway.Written, error) {
-	put := &orrerypb.PutJobRequest{Job: wire.FromJob(j.Job), CheckVersion: version, RunOnCreate: run, Tally: j.tally}
+	put := &orrerypb.PutJobRequest{Job: wire.FromJob(j.Job), CheckVersion: version, RunOnCreate: run, Tally: j.tally, KnowsRules: true}
 	switch features := gateway.FeaturesOf(j.Job, j.tally); {
 	case invalid != nil && j.Name == "":
 		return gateway.Written{}, invalid
@@ -112,9 +122,8 @@ func (j Job) RunUpdated(c *gateway.Client, put gateway.Written) (gateway.Written
 	return ran, err
 }
 
-// cautions returns the cautions about replacing the stored job, if there is one, with j. If that changes nothing, job
-// keeps the stored rules.
-func cautions(c *gateway.Client, j *api.Job, job *orrery.Job, cfg orrery.ClusterConfig) []string {
+// cautions returns the cautions about replacing the stored job, if there is one, with j.
+func cautions(c *gateway.Client, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig) []string {
 	if !j.MayNeedCaution() && job.Triggers == nil {
 		return nil
 	}
@@ -123,8 +132,7 @@ func cautions(c *gateway.Client, j *api.Job, job *orrery.Job, cfg orrery.Cluster
 		return nil
 	}
 	stored := gateway.DefinitionOf(view)
-	keepRules(view, job, cfg)
-	return slices.Concat(j.Cautions(stored, *job, cfg), movedDates(view, *job, cfg, time.Now()), triggerWarnings(stored, *job))
+	return slices.Concat(j.Cautions(stored, job, cfg), movedDates(view, job, cfg, time.Now()), triggerWarnings(stored, job))
 }
 
 // keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.
@@ -179,6 +187,9 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 	}
 	for i := range versions { // otherwise restoring one from before a rename would create another job
 		versions[i].Job.Name = versions[0].Job.Name
+		if versions[0].Job.Rules != 0 && versions[i].Rules == uint32(schedule.CurrentRules) { // or it would keep those of the job
+			versions[i].Job.Rules = int(schedule.CurrentRules)
+		}
 	}
 	return versions, nil
 }

@@ -18,20 +18,31 @@ import (
 // those that differ.
 func omitsOnlyRules(fields []string, stored, job orrery.Job) bool {
 	for _, field := range fields {
-		omitted := field == "rules" || field == "legacy" && stored.Legacy
-		if !omitted || job.Rules != 0 {
+		omitsRules := field == "rules" && job.Rules == 0
+		omitsLegacy := field == "legacy" && stored.Legacy && (job.Rules == 0 || job.Rules == stored.Rules)
+		if !omitsRules && !omitsLegacy {
 			return false
 		}
 	}
 	return true
 }
 
-// keepRules gives a job the rules of the stored one, if nothing else differs. Clients that write a job without comparing
-// it first then change no meaning either.
-func keepRules(stored *orrerypb.JobView, job *orrery.Job, cfg orrery.ClusterConfig) {
-	if ch := compare(stored, *job, cfg, true); !ch.writes() && job.Rules == 0 {
-		job.Rules = ch.job.Rules
+// keptRules returns the rules that a job keeps of the stored one, which may be nil, or else its own. Until all servers are
+// upgraded it keeps them in any case: the state could not give it the current ones.
+func keptRules(view *orrerypb.JobView, job orrery.Job, k gateway.Catalog) orrery.Rules {
+	if view == nil || job.Rules != 0 {
+		return job.Rules
 	}
+	stored := gateway.DefinitionOf(view)
+	if jobs.KeepsRules(stored) && k.StateVersion() < uint32(schedule.CurrentRules) {
+		return stored.Rules
+	}
+	return api.WithKeptRules(job, stored, k.Config).Rules
+}
+
+// mayKeepRules reports whether the meaning of a job depends on a stored one.
+func mayKeepRules(job orrery.Job) bool {
+	return job.Rules == 0 && len(jobs.RuleChanges(job, schedule.Rules6)) > 0
 }
 
 // movedDates describes the first due time that moves because a job gets other rules, if there is one.
@@ -47,7 +58,7 @@ func movedDates(stored *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConf
 	if !differs {
 		return nil
 	}
-	return []string{fmt.Sprintf("schedule: with these rules, the run of %s moves to %s; no month gets a run twice or loses one", before, after)}
+	return []string{fmt.Sprintf("schedule: with these rules, the run of %s moves to %s; a pause or a skip of that day does not move with it", before, after)}
 }
 
 // keepsHolds reports whether a pause is the stored one of release 1.0.0, except that it does not say what it holds.

@@ -59,7 +59,7 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 	case ch.action == actionEnable, ch.action == actionDisable:
 		return c.Toggle(&orrerypb.ToggleRequest{Name: ch.name, Enabled: ch.action == actionEnable})
 	}
-	return c.PutJob(&orrerypb.PutJobRequest{Job: wire.FromJob(ch.job), CheckVersion: ch.version, Tally: ch.tally})
+	return c.PutJob(&orrerypb.PutJobRequest{Job: wire.FromJob(ch.job), CheckVersion: ch.version, Tally: ch.tally, KnowsRules: true})
 }
 
 // entry collects changes for one log entry, as long as they fit. The zero value is empty.
@@ -73,7 +73,7 @@ type entry struct {
 func (e *entry) add(ch change) {
 	one := &orrerypb.WriteJobsRequest{}
 	if ch.writes() {
-		one.Puts = append(one.Puts, &orrerypb.PutJobRequest{Job: wire.FromJob(ch.job), CheckVersion: cmp.Or(ch.version, wire.NoJob), Tally: ch.tally})
+		one.Puts = append(one.Puts, &orrerypb.PutJobRequest{Job: wire.FromJob(ch.job), CheckVersion: cmp.Or(ch.version, wire.NoJob), Tally: ch.tally, KnowsRules: true})
 	} else {
 		one.Deletes = append(one.Deletes, &orrerypb.JobRequest{Name: ch.name, CheckVersion: ch.version})
 	}

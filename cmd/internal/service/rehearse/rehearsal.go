@@ -429,7 +429,7 @@ func (r Rehearsal) PutAll(jobs []orrery.Job) Rehearsal {
 	depths := orrery.Depths(needs)
 	for _, job := range slices.SortedStableFunc(slices.Values(jobs), func(a, b orrery.Job) int { return depths[a.Name] - depths[b.Name] }) {
 		if i, ok := index[job.Name]; ok {
-			r.Jobs[i].Job = job
+			r.Jobs[i].Job = api.WithKeptRules(job, r.Jobs[i].Job, r.Config)
 		} else {
 			r.Jobs = append(r.Jobs, Job{Job: job})
 		}
