@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -53,12 +54,12 @@ func (e *existingJob) addWaiting(ch *api.Change, after orrery.Job) {
 
 // unfit says what happens to the waiting work that has a value for a parameter that is removed.
 func (e *existingJob) unfit() string {
-	const runs, bookings = "a waiting run that has a value for it keeps the former definition", "a booking that has a value for it will fail"
-	switch {
-	case e.bookings == 0:
-		return runs
-	case e.waiting == 0:
-		return bookings
+	var fates []string
+	if e.waiting > 0 {
+		fates = append(fates, "any of "+api.DescribeWaiting(int(e.waiting), 0)+" that has a value for it keeps the former definition")
 	}
-	return runs + ", and " + bookings
+	if e.bookings > 0 {
+		fates = append(fates, "any of "+api.DescribeWaiting(0, int(e.bookings))+" that has a value for it will fail")
+	}
+	return strings.Join(fates, ", and ")
 }
