@@ -121,6 +121,8 @@ type version struct {
 	toggle bool                 // it only enabled or disabled the job
 	next   int64                // the head it set or kept; 0: none
 
+	namesRules bool // otherwise def has those of the state that it was written in
+
 	calendars *calendars // current at the write
 	revised   bool       // it was not written, but continues the previous version with other calendars, settings or reach
 	reach     int64      // that of its job

@@ -418,9 +418,10 @@ func (r *reader) written(e *orrerypb.Event) {
 	v := &version{point: r.point, job: j, reach: j.reach, number: e.GetVersion(), config: r.config, next: e.GetNextNs(), calendars: r.catalogAt(r.point).calendars}
 	if e.GetKind() == store.EventJobPut {
 		v.def = withCompat(wire.ToJob(r.puts[jobVersion{j.uid, v.number}]), r.config)
-		v.def.Rules = cmp.Or(v.def.Rules, orrery.Rules(r.raised)) // a job has the rules of the state that it was written in
+		v.namesRules = v.def.Rules != 0
+		v.def.Rules = cmp.Or(v.def.Rules, orrery.Rules(r.raised))
 	} else if former := j.current(); former != nil {
-		v.def, v.toggle = former.def, true
+		v.def, v.namesRules, v.toggle = former.def, former.namesRules, true
 		v.def.Disabled = e.GetKind() == store.EventJobDisabled
 	}
 	j.versions = append(j.versions, v)

@@ -165,12 +165,33 @@ func (c *clientOps) add(name string, op operation, out outcome) {
 	c.byJob[name] = append(c.byJob[name], o)
 }
 
+// asWritten returns a job that was read, without the rules that the cluster has given it, if they are the right ones.
+func (c *clientOps) asWritten(record *orrerypb.JobRecord) *orrerypb.Job {
+	read := record.GetJob()
+	j := c.ledger().byUID[orrery.UID(record.GetUid())]
+	if read.GetRules() == 0 && read.GetFormerRules() == 0 || j == nil {
+		return read
+	}
+	v := j.version(record.GetVersion())
+	if v == nil {
+		return read
+	}
+	written := proto.CloneOf(read)
+	if !v.namesRules && read.Rules == uint32(v.def.Rules) {
+		written.Rules = 0
+	}
+	if read.FormerRules == uint32(v.def.Former.Rules) && read.FormerUntil == int32(v.def.Former.Until) {
+		written.FormerRules, written.FormerUntil = 0, 0
+	}
+	return written
+}
+
 // addRead adds the result of reading a job.
 func (c *clientOps) addRead(name string, op operation, out outcome, jobs []*orrerypb.JobView) {
 	for _, view := range jobs {
 		out.register = register{
 			exists: true, uid: view.GetRecord().GetUid(), version: view.GetRecord().GetVersion(),
-			disabled: view.GetState().GetDisabled(), definition: c.definitions.number(view.GetRecord().GetJob()),
+			disabled: view.GetState().GetDisabled(), definition: c.definitions.number(c.asWritten(view.GetRecord())),
 		}
 	}
 	c.add(name, op, out)
