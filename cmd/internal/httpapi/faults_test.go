@@ -143,8 +143,8 @@ func TestAStreamSaysWhyItEnds(t *testing.T) {
 	}
 }
 
-// optional matches what may differ between responses: child executions and the time.
-var optional = regexp.MustCompile(`,"children":\[[^]]*\]|,"at":"[^"]*","disabled"`)
+// optional matches what may differ between responses: child executions, the time, and how far off the next due time is.
+var optional = regexp.MustCompile(`,"children":\[[^]]*\]|,"at":"[^"]*","disabled"|Z, in [0-9dhms]+\.`)
 
 // ofAnswer returns the headers that are specific to a response, with their values if these are constant.
 func ofAnswer(h http.Header) string {
