@@ -16,7 +16,7 @@ import (
 
 // Each of these jobs means something else under the rules of 1.0.0.
 const (
-	payroll  = `{"name":"payroll","schedule":"0 2 W#1 * *","for_date":"previous","days":{"except":["SAT,SUN"]},"command":"hang"}`
+	payroll  = `{"name":"payroll","schedule":"0 2 W#5 * *","for_date":"previous","days":{"except":["SAT,SUN"]},"command":"hang"}`
 	dispatch = `{"name":"dispatch","params":{"repo":{}},"executor":"http","executor_config":{"url":"http://git.test/repos/{{param \"repo\"}}/dispatches"}}`
 	locked   = `{"name":"locked","schedule":"0 3 * * *","uses":{"slots":2},"command":"hang"}`
 )
