@@ -30,6 +30,8 @@ const (
 	faultEnd   = 9 * time.Second
 
 	toEnd = 2 * time.Second // for an agent to stop gracefully
+
+	toAnswer = time.Second // what its API then grants a request in progress
 )
 
 // TestFaults_long checks the effect of each fault on production agents, and that all promises hold meanwhile.
@@ -119,7 +121,7 @@ func TestFaults_long(t *testing.T) {
 			if len(r.moments("m1", sim.Said, "member left\" part=gossip member=m4", faultStart, faultEnd)) != 1 {
 				t.Error("it did not leave gracefully")
 			}
-			gone := r.moments("m4", sim.Noted, " left", faultStart, faultEnd) // its jobs end first
+			gone := r.moments("m4", sim.Noted, " left", faultStart, faultEnd+toAnswer) // its jobs end first
 			if len(gone) != 1 {
 				t.Fatalf("it was gone at %v", gone)
 			}
