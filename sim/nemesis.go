@@ -34,7 +34,8 @@ func newNemesis(w *World) *nemesis {
 		n.AddFault(f, stream("nemesis/"+f.String()))
 	}
 	for _, m := range w.members {
-		if m.release = n.firstRelease(); m.remote != nil && m.release < releaseLinks {
+		m.release = n.firstRelease()
+		if m.remote != nil && m.release < releaseLinks {
 			m.release = store.Version // no earlier one can dial
 		}
 	}

@@ -153,7 +153,7 @@ func pauseSetCommand() *cobra.Command {
 }
 
 // beginNow makes a single pause begin now. One that is in force keeps its start, so that it goes on holding the due times
-// that it has held, and holds no more than before unless it is told to.
+// that it has held. It also keeps its holds, unless p sets them.
 func beginNow(ctx context.Context, c *client.Client, p *api.Named) {
 	now := time.Now().UTC().Truncate(time.Second)
 	p.From.Time = now

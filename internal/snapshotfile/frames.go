@@ -158,7 +158,8 @@ func (r *Reader) DecodeChunk(format uint32, body []byte) (c *orrerypb.SnapshotCh
 		r.unpacked, err = s2.Decode(r.unpacked[:cap(r.unpacked)], body)
 		body = r.unpacked
 	}
-	if c = new(orrerypb.SnapshotChunk); err == nil {
+	c = new(orrerypb.SnapshotChunk)
+	if err == nil {
 		err = proto.Unmarshal(body, c)
 	}
 	if err != nil {

@@ -43,7 +43,7 @@ type Config struct {
 	Slow     netsim.Range
 	FailPPM  uint32 // probability in parts per million that a sync fails
 	RotPPM   uint32 // probability in parts per million that a record is corrupt when it is read
-	FailNext bool   // the next sync fails, whatever FailPPM says
+	FailNext bool   // the next sync fails, regardless of FailPPM
 	Full     bool   // every sync fails and leaves the old records
 	Lies     bool   // records reported as durable are only in memory, which no real disk does
 }

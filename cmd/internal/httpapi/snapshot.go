@@ -75,7 +75,7 @@ func (c *call) needsOldForm() bool {
 	}
 	settings, err := c.client().Settings()
 	if err != nil {
-		return true // which this release restores, whatever the version
+		return true // this release restores the old form of every version
 	}
 	if settings.StateVersion() == lastOldVersion {
 		c.oldClientRisk = "1.0.0 discards the snapshot until all servers are upgraded"
