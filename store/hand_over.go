@@ -47,13 +47,13 @@ func (s *State) handOverTo(children []*job, x *execution) (h *orrerypb.HandOver)
 // current dependents count.
 func (s *State) chainNeeds(t *tx, x *orrerypb.ExecutionRecord, def *Definition) orrery.Features {
 	needs := wire.ParentFeatures(x, &def.Job) | featuresOf(x.HandOver, def)
-	if !x.Ready || s.meta.Version < versionHandOver || s.kv.count(edgeSpace) == 0 {
+	if !x.Ready || s.meta.Version < versionHandOver || s.kv.Count(edgeSpace) == 0 {
 		return needs
 	}
 	for _, uid := range dependentIDs(t, x.JobName) {
 		state := loadJob(t, uid)
 		child := &job{JobState: state, def: s.definition(t, uid, state.Version)}
-		t.spend(workOfDefinition)
+		t.Spend(workOfDefinition)
 		needs |= featuresOf(s.handOverTo([]*job{child}, &execution{ExecutionRecord: x, def: def}), def)
 	}
 	return needs
@@ -80,7 +80,7 @@ func featuresOf(h *orrerypb.HandOver, def *Definition) (needs orrery.Features) {
 
 // nextNeeds is chainNeeds for the next execution of a job.
 func (s *State) nextNeeds(t *tx, j *orrerypb.JobState) orrery.Features {
-	if s.kv.count(edgeSpace) == 0 {
+	if s.kv.Count(edgeSpace) == 0 {
 		return 0
 	}
 	return s.chainNeeds(t, &orrerypb.ExecutionRecord{JobName: j.Name, Scope: j.Scope, Ready: true}, s.definition(t, j.Uid, j.Version))

@@ -87,7 +87,7 @@ func (c *transaction) migrateRules(former uint32) {
 			if p := record.Named.Pause; former < versionGate && p != nil && len(p.Members) == 0 && p.Holds == 0 {
 				p.Holds = uint32(orrery.HoldsDue)
 			}
-			c.t.put(namedKey(ref, v.Version), encode(record))
+			c.t.Put(namedKey(ref, v.Version), encode(record))
 			migrated = true
 		}
 	}

@@ -14,13 +14,13 @@ import (
 func stateOfRecords(t *testing.T, records uint64) *State {
 	s := newState(t)
 	s.meta.Version = Version
-	s.kv.update(func(t *tx) {
-		t.put(metaKey, encode(s.meta))
+	s.kv.Update(func(t *tx) {
+		t.Put(metaKey, encode(s.meta))
 		for i := range records {
-			t.put(dueKey(int64(i), i), "")
+			t.Put(dueKey(int64(i), i), "")
 		}
 		for i := range uint64(10) {
-			t.put(auditKey(1, i), encode(&orrerypb.AuditRecord{Id: i, AtNs: 1}))
+			t.Put(auditKey(1, i), encode(&orrerypb.AuditRecord{Id: i, AtNs: 1}))
 		}
 	})
 	return s

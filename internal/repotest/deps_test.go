@@ -44,7 +44,8 @@ var mayImport = map[string][]string{
 
 	"proto/orrerypb":         {},
 	"proto":                  {".", "internal/placement", "proto/orrerypb"},
-	"store":                  {".", "internal/attention", "internal/gate", "internal/job", "internal/placement", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb"},
+	"store/internal/kv":      {"internal/snapshotfile"},
+	"store":                  {".", "store/internal/kv", "internal/attention", "internal/gate", "internal/job", "internal/placement", "internal/schedule", "internal/snapshotfile", "proto", "proto/orrerypb"},
 	"store/logtest":          {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest":        {".", "proto", "proto/orrerypb", "store"},
 	"actors":                 {".", "internal/job", "internal/message", "internal/placement", "internal/schedule", "proto", "proto/orrerypb", "store"},
