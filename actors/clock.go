@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -213,7 +214,7 @@ func (d *Dispatcher) followClocks() {
 	lasted := d.offset.observe(off, d.config.MaxClockSkew, boot)
 	switch behindLog := d.lastAt.Sub(d.clock.now()) > d.config.MaxClockSkew; {
 	case d.stepping:
-	case behindLog && !store.KnowsSetClock(d.version):
+	case behindLog && !feature.Has(d.version, feature.SetClock):
 		// An older state records no steps, so a wrong step could not be taken back. There the time only
 		// moves forward, and only if both the log and the clocks say that it is behind.
 		if off > 0 && lasted >= stepAfter {
@@ -295,7 +296,7 @@ func agreement(clocks []reading, skew time.Duration) (common time.Time, most boo
 
 // stepClock sets the time through the log, so that all servers adjust what they measure by it.
 func (d *Dispatcher) stepClock(by time.Duration) {
-	if !store.KnowsSetClock(d.version) {
+	if !feature.Has(d.version, feature.SetClock) {
 		return
 	}
 	d.stepping = true

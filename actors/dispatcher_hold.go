@@ -3,9 +3,9 @@ package actors
 import (
 	"time"
 
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // holds is what the Dispatcher has told the state about the pauses of jobs that are in force. All starts are proposed
@@ -25,7 +25,7 @@ type pausesTurn struct{ term uint64 }
 // tellHolds proposes the pauses that are in force at a time, unless the state knows them.
 func (d *Dispatcher) tellHolds(at time.Time) {
 	h := &d.holds
-	if d.catalog == nil || !store.KnowsHolds(d.version) || h.told && (h.until.IsZero() || at.Before(h.until)) {
+	if d.catalog == nil || !feature.Has(d.version, feature.Holds) || h.told && (h.until.IsZero() || at.Before(h.until)) {
 		return
 	}
 	list, until := d.catalog.Holds(at)

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Once an order is sent, nobody can tell whether a silent member has started it, and the job pays
@@ -68,7 +68,7 @@ func (d *Dispatcher) offer(m *member) {
 	if d.env.Knob(KnobSendWithoutOffer) || d.env.Knob(KnobAssignWithoutSession) {
 		return
 	}
-	if m.offers.supported && !m.offers.queued && m.name != d.env.Self() && store.Withdraws(d.version) {
+	if m.offers.supported && !m.offers.queued && m.name != d.env.Self() && feature.Has(d.version, feature.Withdrawals) {
 		m.offers.queued = true
 		d.offers.queued = append(d.offers.queued, m)
 	}

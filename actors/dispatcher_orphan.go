@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Gossip gives the name of a failed member to the next machine that asks for it, while the old one may
@@ -55,14 +55,14 @@ func (d *Dispatcher) advanceOrphan(a *attempt) {
 		if d.env.Boot() >= a.leaseEnd {
 			d.markLost(a, orrery.ReasonSilent)
 		}
-	case a.cancelling == orrery.ReasonUser && !store.KnowsOrphans(d.version): // later states do this themselves
+	case a.cancelling == orrery.ReasonUser && !feature.Has(d.version, feature.Orphans): // later states do this themselves
 		d.markLost(a, orrery.ReasonRestarted)
 	}
 }
 
 // recordOrphan updates the attempt's orphan mark in the state. The cluster's status and the next leader read that mark.
 func (d *Dispatcher) recordOrphan(a *attempt) {
-	if a.orphan == a.markedOrphan || a.markPending || !store.KnowsOrphans(d.version) || !d.clock.Known() {
+	if a.orphan == a.markedOrphan || a.markPending || !feature.Has(d.version, feature.Orphans) || !d.clock.Known() {
 		return
 	}
 	a.markPending = true

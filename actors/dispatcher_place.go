@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -299,7 +300,7 @@ func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candi
 // firstAttempts returns the item that starts an execution on the members that were chosen for a version of its job.
 func (d *Dispatcher) firstAttempts(execution, version uint64, places []reservation) *orrerypb.AssignItem {
 	item := &orrerypb.AssignItem{Execution: execution}
-	if store.KnowsHolds(d.version) {
+	if feature.Has(d.version, feature.Holds) {
 		item.JobVersion = version
 	}
 	for i, p := range places {

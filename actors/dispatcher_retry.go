@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -283,7 +284,7 @@ func (d *Dispatcher) mayReturn(name string) bool {
 // members. The state sets a deadline for the wait, and at that deadline the execution is reported
 // again.
 func (d *Dispatcher) reportStranded(left []*retry) {
-	if !store.Strands(d.version) || !d.stranded(left) {
+	if !feature.Has(d.version, feature.Stranding) || !d.stranded(left) {
 		return
 	}
 	item := &orrerypb.AssignItem{Execution: uint64(left[0].execution), Paused: d.awaitPause(left)}

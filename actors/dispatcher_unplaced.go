@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -70,7 +71,7 @@ func (d *Dispatcher) awaitMember(id orrery.ExecutionID) {
 // checkUnplaced reads the executions whose timeout has passed. Reports are repeated until
 // applied, and start once the state's version supports them.
 func (d *Dispatcher) checkUnplaced() {
-	if d.phase != dispatcherPlacing || !store.KnowsUnplaced(d.version) || d.env.Knob(KnobWaitForEver) {
+	if d.phase != dispatcherPlacing || !feature.Has(d.version, feature.Unplaced) || d.env.Knob(KnobWaitForEver) {
 		return
 	}
 	now := d.env.Boot()

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -76,11 +77,11 @@ func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrery
 // withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns the
 // job to store: sent, which is the same job, with those months.
 func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
-	if job.Rules == 0 && e.Version < uint32(schedule.CurrentRules) { // the state gives it its own
+	if job.Rules == 0 && !feature.Has(e.Version, feature.Of(uint32(schedule.CurrentRules))) { // the state gives it its own
 		job.Rules = max(orrery.Rules(e.Version), schedule.Rules6)
 	}
 	job.Former = orrery.FormerRules{}
-	if e.Definition != nil && e.Version >= uint32(schedule.Rules8) {
+	if e.Definition != nil && feature.Has(e.Version, feature.Rules) {
 		replaced := e.Job
 		times, _ := e.timeline()
 		replaced.Former = schedule.FormerRulesOf(times)
@@ -144,7 +145,7 @@ func (e jobEdit) run(request *orrerypb.RunRequest) (command *orrerypb.Command_Tr
 	case e.Definition == nil: // Apply reports what happened to the job
 	case date == 0:
 		date, err = e.Job.DateAt(e.Config, e.at), store.CheckValues(e.Definition, request.GetValues())
-	case !store.KnowsDates(e.Version):
+	case !feature.Has(e.Version, feature.Dates):
 		err = orrery.Errorf(orrery.Conflict, "a run for a date is possible once all servers run this release")
 	default:
 		_, err = orrery.ParseDate(date.String())

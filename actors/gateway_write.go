@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -346,7 +347,7 @@ func (g *Gateway) versionRead(m VersionRead) {
 	var err error
 	switch b := r.body.GetBody().(type) {
 	case *orrerypb.Request_Pause:
-		known := store.KnowsPauseOfWrites(m.Version)
+		known := feature.Has(m.Version, feature.PauseWrites)
 		command.Body = &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{
 			Paused: b.Pause.GetPaused(), Writes: known, ForWrites: !known, // the state may be raised in the meantime
 		}}

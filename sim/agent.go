@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -57,22 +58,22 @@ func (l *modelAgent) start(model model) {
 		Supervisor: m.supervisor, Membership: nil, Notify: notifyPort{l},
 		Executor: actors.ExecutorBoot{
 			Processes: m.supervisor.Found(), Former: m.supervisor.Former(l.incarnation), Slots: m.slots, Executors: []string{"shell", "http"}, Server: m.server,
-			Resources: m.resources, RunAs: m.runAs, NoParams: !store.KnowsScopes(l.release), NoOffers: l.release < releaseOffers,
+			Resources: m.resources, RunAs: m.runAs, NoParams: !feature.Has(l.release, feature.Scopes), NoOffers: !feature.Has(l.release, feature.Offers),
 			ApplyVersion: l.release, Start: fmt.Sprintf("%s/%d", m.name, m.powerOns),
 		},
 		Roster: actors.RosterBoot{Member: l.gossipMember()},
 	}
-	if l.release >= releaseLineage {
+	if feature.Has(l.release, feature.Lineage) {
 		ports.Executor.Lineage = l.lineage
 	}
 	join := l.openMembership(&ports)
-	if store.KnowsScopes(l.release) && w.scenario.UsesTriggers() {
+	if feature.Has(l.release, feature.Scopes) && w.scenario.UsesTriggers() {
 		ports.Sources = sourcesPort{l, map[uint64]*subscription{}}
 	}
 	if m.server {
 		l.openServer(&ports)
 	}
-	if m.server && l.release >= releaseArchive && w.scenario.UsesArchive() {
+	if m.server && feature.Has(l.release, feature.Archive) && w.scenario.UsesArchive() {
 		ports.Archive = archivePort{l}
 	}
 	all := ports.Actors

@@ -4,11 +4,11 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/script"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // archivePort simulates a bucket. Until the final heal, two writes in five go wrong: they fail, their answer is lost or
@@ -66,7 +66,7 @@ const flushEvery = 5 * time.Second
 // setArchive has an admin set the archive once the state supports it, and flush it after the heal.
 func (w *World) setArchive() {
 	set := &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "s3://bucket/cluster"}}
-	if w.replica.Meta().GetVersion() < store.NeedsVersion(&orrerypb.Command{Body: &orrerypb.Command_SetArchive{SetArchive: set}}) {
+	if !feature.Has(w.replica.Meta().GetVersion(), feature.Archive) {
 		w.after(100*time.Millisecond, w.setArchive)
 		return
 	}

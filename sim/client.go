@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -15,7 +16,6 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // client is an external client. Until it knows the result of a request, it retries with the
@@ -153,7 +153,7 @@ func (w *World) addClients() {
 // setUp writes the settings of the cluster and the jobs of the scenario, parents first. With compat it waits until
 // a new cluster has upgraded its state to a version that supports the option.
 func (w *World) setUp() {
-	if w.scenario.UsesCompat() && !store.KnowsCompat(w.replica.Meta().GetVersion()) {
+	if w.scenario.UsesCompat() && !feature.Has(w.replica.Meta().GetVersion(), feature.Compat) {
 		w.after(100*time.Millisecond, w.setUp)
 		return
 	}
@@ -185,9 +185,9 @@ func (c *client) askInTurn(plain, newer []*orrerypb.Request) {
 func (w *World) knowsNewer() bool {
 	version := w.replica.Meta().GetVersion()
 	if len(w.scenario.Remotes) > 0 {
-		return store.KnowsWorkers(version)
+		return feature.Has(version, feature.Workers)
 	}
-	return version >= store.NeedsVersion(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{}})
+	return feature.Has(version, feature.Named)
 }
 
 // takeStep sends the request of a step. done receives the answer, or nil if the client

@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/process"
@@ -139,7 +140,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		Params: p.Run.GetParams().GetPlain(), Index: int(p.Run.GetIndex()), Total: int(p.Run.GetTotal()), Started: w.now, Ended: -1,
 	}
 	users := m.runAs // as in the real supervisor; that of an older release knows no scopes
-	if store.KnowsScopes(m.release) {
+	if feature.Has(m.release, feature.Scopes) {
 		users, _ = wire.ToConfinement(p.Run.GetConfinement()).RunAs(m.runAs)
 	}
 	note.User, _, _ = strings.Cut(cmp.Or(p.Run.GetExecutorConfig()["su"], users), ",")

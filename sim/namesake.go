@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/process"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // namesakePrefix is the prefix of the network name of a machine whose agent uses the name of a member.
@@ -105,7 +105,7 @@ func (l *modelAgent) accepts(endpoint string, e *orrerypb.Envelope) bool {
 // cluster with an older release, which would run jobs twice.
 func (w *World) claimName(namesake *member) {
 	owner, free := w.named[namesake.namesakeOf], 0
-	if owner.server || owner.release < releaseLineage || !store.KnowsOrphans(w.replica.Meta().GetVersion()) {
+	if owner.server || !feature.Has(owner.release, feature.Lineage) || !feature.Has(w.replica.Meta().GetVersion(), feature.Orphans) {
 		return
 	}
 	for _, m := range w.members {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
@@ -35,7 +36,7 @@ func newNemesis(w *World) *nemesis {
 	}
 	for _, m := range w.members {
 		m.release = n.firstRelease()
-		if m.remote != nil && m.release < releaseLinks {
+		if m.remote != nil && !feature.Has(m.release, feature.Workers) {
 			m.release = store.Version // no earlier one can dial
 		}
 	}

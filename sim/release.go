@@ -11,15 +11,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// The model knows a release by the version of Apply that it offers. These are the first releases whose agents have a
-// feature outside the state.
-const (
-	releaseOffers  = 7 // the Executor answers offers
-	releaseLineage = 7 // an agent knows the incarnations of its data directory
-	releaseArchive = 7 // servers write the archive
-	releaseLinks   = 7 // remote workers dial the servers
-)
-
 // formerReleases has the version of Apply of each release, by its name in upgrade-from.
 var formerReleases = map[string]uint32{"1879a41": 2, "48d6b2b": 5, "1.0.0": 6, "1.1.0": 7}
 

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -390,7 +391,7 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 		if hasSlots(x.ExecutionRecord) {
 			return unchanged() // it started in time
 		}
-		if c.raisedTo(versionStartDeadline) {
+		if c.Has(feature.StartDeadline) {
 			c.skipLate(x)
 			return &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id, Changed: true}
 		}
@@ -454,7 +455,7 @@ func (c *transaction) closeWaiting(x *execution, outcome orrery.Outcome) {
 // neverStarted reports whether a lost attempt certainly never started. An attempt from a restored
 // backup may have started, whatever its member says: its result may be in the replaced state.
 func (c *transaction) neverStarted(item *orrerypb.LostItem) bool {
-	return c.raisedTo(versionWithdrawn) && item.Unstarted && item.Attempt.GetFence()/restoreGap == c.meta.LastFence/restoreGap
+	return c.Has(feature.Withdrawals) && item.Unstarted && item.Attempt.GetFence()/restoreGap == c.meta.LastFence/restoreGap
 }
 
 // withdraw takes back the newest attempt of a slot.
@@ -503,9 +504,9 @@ func hasStarted(x *orrerypb.ExecutionRecord) bool {
 // wait for anything else does not count: for its turn, for other jobs, for a resource or for the end of a pause.
 func (c *transaction) lacksMemberSince(x *execution) int64 {
 	switch {
-	case !c.raisedTo(versionGate) && x.usesResources():
+	case !c.Has(feature.Holds) && x.usesResources():
 		return c.at
-	case !c.raisedTo(versionGate):
+	case !c.Has(feature.Holds):
 		return max(x.DueNs, x.ReleasedNs)
 	case orrery.CauseKind(x.Cause) == orrery.CauseScheduled && x.StartedNs == x.CreatedNs:
 		return x.DueNs
@@ -517,7 +518,7 @@ func (c *transaction) lacksMemberSince(x *execution) int64 {
 // one for too long, its due time counts as missed.
 func (c *transaction) requeue(x *execution, since int64) {
 	j := c.job(x.Uid)
-	if x.Slots = nil; c.raisedTo(versionGate) {
+	if x.Slots = nil; c.Has(feature.Holds) {
 		c.update(j, x)
 	}
 	if x.Ready = true; c.tooLate(x) {
@@ -543,7 +544,7 @@ func (c *transaction) requeue(x *execution, since int64) {
 // tooLate reports whether a due time has passed for so long that its execution may not start.
 func (c *transaction) tooLate(x *execution) bool {
 	limit := int64(x.def.Job.StartDeadline)
-	return c.raisedTo(versionStartDeadline) && limit > 0 && (hasDueTime(x) || x.Booking != "") && c.at > after(x.DueNs, limit)
+	return c.Has(feature.StartDeadline) && limit > 0 && (hasDueTime(x) || x.Booking != "") && c.at > after(x.DueNs, limit)
 }
 
 // skipLate closes an execution that did not start in time.
@@ -561,7 +562,7 @@ func (c *transaction) skipLate(x *execution) {
 
 // missedStart reports whether a member did not start an attempt because it was too late.
 func (c *transaction) missedStart(result *orrerypb.Result) bool {
-	return c.raisedTo(versionStartDeadline) && result.GetReason() == string(orrery.ReasonStartDeadline) && result.GetStartedNs() == 0
+	return c.Has(feature.StartDeadline) && result.GetReason() == string(orrery.ReasonStartDeadline) && result.GetStartedNs() == 0
 }
 
 // An execution is stranded if its remaining attempts can only run on absent members: slots of a
@@ -572,7 +573,7 @@ func (c *transaction) missedStart(result *orrerypb.Result) bool {
 // strand handles the leader's report that the members of all remaining slots are absent. The
 // slots are given with their next attempt and no member.
 func (c *transaction) strand(x *execution, slots []*orrerypb.SlotAssignment, paused bool) bool {
-	if !c.raisedTo(versionStranded) || !namesOpenSlots(x, slots) {
+	if !c.Has(feature.Stranding) || !namesOpenSlots(x, slots) {
 		return false
 	}
 	if j := c.job(x.Uid); j.Waiting > beforeOverlap(j) || !paused && c.at >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
@@ -650,7 +651,7 @@ func (c *transaction) giveUpSlot(x *execution, i int) {
 
 // endStranded ends stranded executions if they would block a new one.
 func (c *transaction) endStranded(j *job, lane string) {
-	if !c.raisedTo(versionStranded) || c.mayStartAnother(j, lane) {
+	if !c.Has(feature.Stranding) || c.mayStartAnother(j, lane) {
 		return
 	}
 	for _, id := range openIDs(c.t, j.Uid) {

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -56,7 +57,7 @@ func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBe
 		if len(settle.Fires) > 0 && c.meta.Paused {
 			return outdated("job %q: the scheduler was paused while the write was computed", j.Name)
 		}
-		if c.raisedTo(versionResumed) && settle.SkippedReason == string(orrery.ReasonPaused) && settle.SkippedPause == "" && !c.meta.Paused {
+		if c.Has(feature.Resumed) && settle.SkippedReason == string(orrery.ReasonPaused) && settle.SkippedPause == "" && !c.meta.Paused {
 			return outdated("job %q: the scheduler was resumed while the write was computed", j.Name)
 		}
 		head, decided = settle.NextNs, max(decided, lastOf(settle))
@@ -172,10 +173,10 @@ func (c *transaction) newExecution(j *job, cause orrery.CauseKind) *execution {
 		Id: c.meta.LastExecution, Uid: j.Uid, JobVersion: j.Version, JobName: j.Name,
 		Cause: uint32(cause), CreatedNs: c.at, CreatedTerm: c.s.term, Root: c.meta.LastExecution, Scope: j.Scope,
 	}}
-	if c.raisedTo(versionPriority) && j.def != nil { // a deleted job may have none, and runs no more
+	if c.Has(feature.Priority) && j.def != nil { // a deleted job may have none, and runs no more
 		x.Rank = rankOf(j.def.Job.Priority)
 	}
-	x.Elsewhere = c.raisedTo(versionPings) && j.def != nil && j.def.Job.Elsewhere()
+	x.Elsewhere = c.Has(feature.Pings) && j.def != nil && j.def.Job.Elsewhere()
 	x.UnderQuota = c.isUnderQuota(x)
 	c.executions[x.Id] = x
 	return x
@@ -202,7 +203,7 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}
-	if command.Unknown && c.raisedTo(versionValues) {
+	if command.Unknown && c.Has(feature.Values) {
 		return outdated("job %q was created while its run was computed", j.Name)
 	}
 	if refused := cmp.Or(refuseElsewhere(j), refuseDisabled(j)); refused != nil {
@@ -217,7 +218,7 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 // starter returns whom an execution records as having started it, or nil. It has only the name, since a backfill
 // repeats it in each run; the audit log has the rest.
 func (c *transaction) starter() *orrerypb.Author {
-	if c.author.GetWho() == "" || c.author.Way == WayAnonymous || !c.raisedTo(versionStarter) {
+	if c.author.GetWho() == "" || c.author.Way == WayAnonymous || !c.Has(feature.Starter) {
 		return nil
 	}
 	return &orrerypb.Author{Who: c.author.Who}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -29,7 +30,7 @@ func (c *transaction) counterIncrements(x *execution) (successes, errors uint64)
 			errors += uint64(slot.N)
 			if slot.Outcome == uint32(orrery.OutcomeSucceeded) {
 				successes, errors = successes+1, errors-1
-			} else if slot.Outcome == uint32(orrery.OutcomeSkipped) && slot.N > 0 && c.raisedTo(versionGate) {
+			} else if slot.Outcome == uint32(orrery.OutcomeSkipped) && slot.N > 0 && c.Has(feature.Holds) {
 				errors-- // it never started
 			}
 		}

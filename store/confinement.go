@@ -1,6 +1,9 @@
 package store
 
-import "github.com/orrery-scheduler/orrery"
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+)
 
 // Confinement returns where and as whom a job may run, or nil if nothing restricts that.
 func (c *Catalog) Confinement(job *orrery.Job) *orrery.Confinement {
@@ -20,7 +23,7 @@ func (c *Catalog) Placement(job *orrery.Job, cfg orrery.ClusterConfig) orrery.Pl
 // migrateUsers notes that a cluster comes from an earlier release. Its jobs without a scope may depend on running as a
 // scope's user, so they continue to, and the status warns of it.
 func (c *transaction) migrateUsers(former uint32) {
-	if former > firstVersion && former < versionReservedUsers && c.raisedTo(versionReservedUsers) {
+	if former > feature.Basics.Version() && !feature.Has(former, feature.ReservedUsers) && c.Has(feature.ReservedUsers) {
 		c.meta.SharesUsers = true
 	}
 }

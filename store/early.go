@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -35,7 +36,7 @@ func recentlyEarly(j *orrerypb.JobState, now int64) bool {
 
 // noteEarly records which runs of a job are early, and reports whether that has changed.
 func (c *transaction) noteEarly(j *job) bool {
-	if !c.raisedTo(versionFiredOnce) {
+	if !c.Has(feature.FiredOnce) {
 		return false
 	}
 	c.knowFired(j)
@@ -63,7 +64,7 @@ func (c *transaction) markEarly(j *job) {
 
 // undecide makes a job's future due times undecided again, if next is a decided due time in the future.
 func (c *transaction) undecide(j *job, next int64) bool {
-	if !c.raisedTo(versionSetClock) || next <= c.at || next > j.LastDecidedNs {
+	if !c.Has(feature.SetClock) || next <= c.at || next > j.LastDecidedNs {
 		return false
 	}
 	c.noteEarly(j) // the last chance: a stamp from before the step may have hidden that they are ahead
@@ -159,7 +160,7 @@ func (c *transaction) rerunEarly(command *orrerypb.RerunEarly, request string) *
 // keepEarly takes over the early runs of a replaced state, by job name, so that a restore does not repeat them.
 func (c *transaction) keepEarly(early map[string]firedSpans) {
 	for _, name := range slices.Sorted(maps.Keys(early)) {
-		if j := c.jobNamed(name); j != nil && c.raisedTo(versionFiredOnce) {
+		if j := c.jobNamed(name); j != nil && c.Has(feature.FiredOnce) {
 			c.knowFired(j)
 			j.Fired, j.Early = firedSpans(j.Fired).with(c.at, early[name]...), slices.Clone(early[name])
 			c.saveJob(j)

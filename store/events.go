@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -131,7 +132,7 @@ func (c *transaction) emitCreated(x *execution) {
 
 // emitReady begins the wait of a saved execution for members.
 func (c *transaction) emitReady(x *execution) {
-	if c.raisedTo(versionReadyStamp) {
+	if c.Has(feature.ReadyStamp) {
 		x.ReadyNs = c.at
 	}
 	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: x.usesResources(), Call: x.isCall()})

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -127,7 +128,7 @@ func (c *transaction) knowFired(j *job) {
 
 // beginDecision brings a job's record up to date before its last decided time moves.
 func (c *transaction) beginDecision(j *job) {
-	if !c.raisedTo(versionFiredOnce) {
+	if !c.Has(feature.FiredOnce) {
 		return
 	}
 	c.knowFired(j)
@@ -142,7 +143,7 @@ func (c *transaction) takeFire(j *job, previous, due int64) bool {
 	if HasFired(j.JobState, due) {
 		return c.s.knobs["fire-again"] || c.s.knobs["fire-without-check"]
 	}
-	if c.raisedTo(versionFiredOnce) {
+	if c.Has(feature.FiredOnce) {
 		c.addFired(j, previous, due)
 	}
 	return true

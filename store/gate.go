@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -49,7 +50,7 @@ func sourceOf(x *orrerypb.ExecutionRecord) gate.Source {
 // shed keeps the runs of a job from piling up, and reports whether it has skipped the new one.
 func (c *transaction) shed(j *job, x *execution) bool {
 	switch source := sourceOf(x.ExecutionRecord); {
-	case !c.raisedTo(versionGate):
+	case !c.Has(feature.Holds):
 		return false
 	case source == gate.Chain:
 		return c.shedChained(j, x)
@@ -75,7 +76,7 @@ func (c *transaction) shed(j *job, x *execution) bool {
 // lineLimit returns how many due times of a job may wait for resources.
 func (c *transaction) lineLimit(j *job) int {
 	const none = math.MaxInt
-	knowsRules := c.raisedTo(versionRules) && !c.s.knobs["forget-rules"]
+	knowsRules := c.Has(feature.Rules) && !c.s.knobs["forget-rules"]
 	switch job := &j.def.Job; {
 	case knowsRules && job.ResourceQueue > 0:
 		return job.ResourceQueue
@@ -118,7 +119,7 @@ func (c *transaction) skipPaused(x *execution, h *orrerypb.Hold) {
 
 // followEdit applies a new version of a job to its executions that have no members yet.
 func (c *transaction) followEdit(j *job) {
-	if !c.raisedTo(versionGate) {
+	if !c.Has(feature.Holds) {
 		return
 	}
 	for _, id := range openIDs(c.t, j.Uid) {
@@ -136,7 +137,7 @@ func (c *transaction) update(j *job, x *execution) bool {
 	if former == j.Version || hasSlots(x.ExecutionRecord) || x.Elsewhere || j.def.Job.Elsewhere() || c.s.knobs["keep-old-version"] {
 		return false
 	}
-	if c.raisedTo(versionKeptFits) && isUnfit(x, j.def) && !c.s.knobs["follow-unfit-edit"] {
+	if c.Has(feature.KeptFits) && isUnfit(x, j.def) && !c.s.knobs["follow-unfit-edit"] {
 		return false
 	}
 	c.leaveLine(x)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -18,7 +19,7 @@ import (
 
 // handOver returns what the jobs after an execution need from its attempts, or nil if there are none.
 func (c *transaction) handOver(x *execution) *orrerypb.HandOver {
-	if !c.raisedTo(versionHandOver) {
+	if !c.Has(feature.HandOver) {
 		return nil
 	}
 	var children []*job
@@ -47,7 +48,7 @@ func (s *State) handOverTo(children []*job, x *execution) (h *orrerypb.HandOver)
 // current dependents count.
 func (s *State) chainNeeds(t *tx, x *orrerypb.ExecutionRecord, def *Definition) orrery.Features {
 	needs := wire.ParentFeatures(x, &def.Job) | featuresOf(x.HandOver, def)
-	if !x.Ready || s.meta.Version < versionHandOver || s.kv.Count(edgeSpace) == 0 {
+	if !x.Ready || !s.has(feature.HandOver) || s.kv.Count(edgeSpace) == 0 {
 		return needs
 	}
 	for _, uid := range dependentIDs(t, x.JobName) {
@@ -128,7 +129,7 @@ func firstOf(text, otherwise []byte) []byte {
 // asParent returns the part of an execution that its children see.
 func (c *transaction) asParent(x *execution, handed *orrerypb.Handed) *orrerypb.Parent {
 	p := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: x.Outcome, Output: handed.Output}
-	if !c.raisedTo(versionValues) {
+	if !c.Has(feature.Values) {
 		return p
 	}
 	for _, slot := range x.Slots { // the first that is not 0
@@ -137,7 +138,7 @@ func (c *transaction) asParent(x *execution, handed *orrerypb.Handed) *orrerypb.
 	if p.Results, p.LeftOut = ResultsOf(x.ExecutionRecord); x.Progress.GetItems() {
 		p.ItemsLeftOut = uint32(len(p.LeftOut))
 	}
-	if c.raisedTo(versionHandOver) {
+	if c.Has(feature.HandOver) {
 		p.Stdout, p.Cut = handed.Stdout, handed.Cut
 		if sealed := sealedResults(x.ExecutionRecord, p.LeftOut); len(sealed) > 0 {
 			p.Sealed = &orrerypb.Values{Sealed: sealed, Scope: x.Scope}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -16,7 +17,7 @@ const MaxJobs = 1_000_000
 // created is their net effect on all jobs, and added that on each scope.
 func (c *transaction) checkJobLimit(created int64, added map[string]int64) *orrerypb.Answer {
 	all := int64(c.s.JobCount()) + created
-	if !c.raisedTo(versionJobLimit) || !mayBeScarce(all, c.s.maxJobs) {
+	if !c.Has(feature.JobLimit) || !mayBeScarce(all, c.s.maxJobs) {
 		return nil
 	}
 	if created > 0 && all > c.s.maxJobs {

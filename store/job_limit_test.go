@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -11,13 +12,13 @@ func TestTheLimitOfJobsRefusesOnlyGrowth(t *testing.T) {
 	s := newScript()
 	defer s.state.Close()
 	s.state.maxJobs = 2
-	s.run(fmt.Sprint("raise-version ", versionJobLimit-1))
+	s.run(fmt.Sprint("raise-version ", feature.JobLimit.Version()-1))
 	for _, name := range []string{"a", "b", "c"} {
 		begins(t, s.run("put "+name), "done")
 	}
 	s.wantFills(t, nil, "")
 
-	s.run(fmt.Sprint("raise-version ", versionJobLimit))
+	s.run(fmt.Sprint("raise-version ", feature.JobLimit.Version()))
 	begins(t, s.run("put d"), "conflict: the cluster would have 4 jobs, and may have 2; delete some")
 	begins(t, s.run("put a retries=1"), "done")
 	s.wantFills(t, nil, " jobs 3/2 exhausted")

@@ -4,6 +4,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -60,7 +61,7 @@ func (s *State) hasOlderAuthor(t *tx, record *orrerypb.JobRecord) bool {
 		return false
 	case record.Author != nil:
 		return record.Author.Way == ""
-	case s.meta.Version == versionScopes:
+	case s.meta.Version == feature.Scopes.Version():
 		return hasOlderAudit(t)
 	}
 	return !s.meta.BeganAtSix
@@ -75,7 +76,7 @@ func hasOlderAudit(t *tx) bool {
 
 // migrateLegacy keeps what the inference needs to know about the version that the state was raised from.
 func (c *transaction) migrateLegacy(former uint32) {
-	if former == versionScopes && c.raisedTo(versionLegacy) {
+	if former == feature.Scopes.Version() && c.Has(feature.Legacy) {
 		c.meta.BeganAtSix = !hasOlderAudit(c.t)
 	}
 }
@@ -83,17 +84,17 @@ func (c *transaction) migrateLegacy(former uint32) {
 // writesLegacyKnown reports whether the job of a write says for itself if it is legacy. Members of older releases
 // may still accept writes.
 func (c *transaction) writesLegacyKnown() bool {
-	return c.raisedTo(versionLegacy) && (c.author == nil || c.author.Way != "")
+	return c.Has(feature.Legacy) && (c.author == nil || c.author.Way != "")
 }
 
 // toggled returns the record of the version that enables or disables a job.
 func (c *transaction) toggled(j *job, disabled bool) *orrerypb.JobRecord {
 	stored := loadDefinition(c.t, j.Uid, j.Version) // j.def has it as it is shown
 	record := &orrerypb.JobRecord{Job: withDisabled(stored.Job, disabled), Secrets: stored.Secrets, Admin: stored.Admin}
-	if c.raisedTo(versionLegacy) {
+	if c.Has(feature.Legacy) {
 		record.LegacyKnown, record.LegacyKept = true, c.s.isLegacy(c.t, stored)
 	}
-	if c.raisedTo(versionRules) {
+	if c.Has(feature.Rules) {
 		record.Rules = uint32(c.s.rulesOf(stored))
 	}
 	return record

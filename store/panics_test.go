@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -119,7 +120,7 @@ func (o *ordinary) work(t *rapid.T) {
 // histories the others are forgotten at once.
 func (o *ordinary) end(t *rapid.T) {
 	id := o.anyExecution(t)
-	if rapid.Bool().Draw(t, "slow") && o.servers[0].Meta().Version >= versionNews {
+	if rapid.Bool().Draw(t, "slow") && feature.Has(o.servers[0].Meta().Version, feature.Alerts) {
 		o.apply(t, o.of(&orrerypb.Command{Body: &orrerypb.Command_Slow{Slow: &orrerypb.Slow{Execution: id}}}))
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -21,9 +22,6 @@ import (
 const aliasesKept = 8
 
 var authorPerson = fieldOf((*orrerypb.Author)(nil), "person")
-
-// KnowsPeople reports whether a state of that version tells people apart by the provider's iss and sub.
-func KnowsPeople(version uint32) bool { return version >= versionPeople }
 
 // personOf separates the address from the groups. A verified address is a person's name, and follows the groups.
 func personOf(name string, groups []string) orrery.Person {
@@ -43,7 +41,7 @@ func (s *State) grantsOfPerson(name string, groups []string) (all []*orrerypb.Gr
 			}
 		}
 	}
-	if KnowsPeople(s.meta.Version) {
+	if s.has(feature.People) {
 		for _, entry := range personOf(name, groups).Entries() {
 			add(catalog.grants[entry])
 		}
@@ -66,7 +64,7 @@ func AmbiguousEntries(scope *orrerypb.NamedRecord) []string {
 
 // addressesOf returns NamedRecord.addresses for a definition that replaces another, which may be nil.
 func (c *transaction) addressesOf(named *orrerypb.Named, former *orrerypb.NamedRecord) []string {
-	if !c.raisedTo(versionPeople) {
+	if !c.Has(feature.People) {
 		return nil
 	}
 	ambiguous := AmbiguousEntries(former)
@@ -85,7 +83,7 @@ func bareAddresses(named *orrerypb.Named) (entries []string) {
 
 // personOfAuthor returns the person behind a command, which for a login is in the state.
 func (c *transaction) personOfAuthor() string {
-	if c.author.Way == WayLogin && c.raisedTo(versionPeople) {
+	if c.author.Way == WayLogin && c.Has(feature.People) {
 		return loadToken(c.t, c.author.Token).GetAuthor().GetPerson()
 	}
 	return c.author.Person
@@ -96,7 +94,7 @@ func (c *transaction) isOwnLogin(record, name string) bool {
 	if peekBytes(record, tokenScope) != "" {
 		return false
 	}
-	if person := peekBytes(peekBytes(record, tokenAuthor), authorPerson); person != "" && c.raisedTo(versionPeople) {
+	if person := peekBytes(peekBytes(record, tokenAuthor), authorPerson); person != "" && c.Has(feature.People) {
 		return person == c.author.GetPerson()
 	}
 	return peekBytes(record, tokenName) == name
@@ -105,7 +103,7 @@ func (c *transaction) isOwnLogin(record, name string) bool {
 // followLogin brings a person's records up to date with a new login: what the provider says now counts for all.
 func (c *transaction) followLogin(login *orrerypb.TokenRecord) {
 	person := c.author.GetPerson()
-	if login.Scope != "" || person == "" || !c.raisedTo(versionPeople) {
+	if login.Scope != "" || person == "" || !c.Has(feature.People) {
 		return
 	}
 	for _, token := range findTokens(c.t, func(record string) bool {

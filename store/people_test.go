@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -23,7 +24,7 @@ func (s *script) revokeBy(author *orrerypb.Author, who string) string {
 func released(t *testing.T) *script {
 	s := newScript()
 	t.Cleanup(func() { s.state.Close() })
-	s.run(fmt.Sprint("raise-version ", versionPeople-1))
+	s.run(fmt.Sprint("raise-version ", feature.People.Version()-1))
 	s.run("put a scope=shop")
 	return s
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -85,14 +86,14 @@ func homesOf(t *tx, author *orrerypb.Author) (scopes []string) {
 func (c *transaction) checkIssuers(next, former *orrerypb.Scope) error {
 	for _, p := range next.GetPipelines() {
 		known := slices.ContainsFunc(former.GetPipelines(), func(other *orrerypb.Pipeline) bool { return other.Issuer == p.Issuer })
-		if err := c.rights.Check(orrery.RoleAdmin, orrery.AllScopes); !known && err != nil && c.raisedTo(versionPipelines) {
+		if err := c.rights.Check(orrery.RoleAdmin, orrery.AllScopes); !known && err != nil && c.Has(feature.Pipelines) {
 			return orrery.Errorf(orrery.Forbidden, "pipelines: members would fetch keys from %s, which is new to this scope: %v", p.Issuer, err)
 		}
 	}
 	return nil
 }
 
-// admitsPrograms reports whether a scope has keys that a server before versionPipelines would ignore.
+// admitsPrograms reports whether a scope has keys that a server before feature.Pipelines would ignore.
 func admitsPrograms(scope *orrerypb.Scope) bool {
 	return len(scope.GetPipelines())+len(scope.GetReadTokens()) > 0
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -37,14 +38,14 @@ func TestARestoreRevivesNoPipeline(t *testing.T) {
 func TestVersion6KnowsNeitherPipelinesNorKeptNeeds(t *testing.T) {
 	s := newScript()
 	defer s.state.Close()
-	s.do(t, fmt.Sprint("raise-version ", versionScopes), "put parent scope=shop", "put child scope=data needs=parent")
+	s.do(t, fmt.Sprint("raise-version ", feature.Scopes.Version()), "put parent scope=shop", "put child scope=data needs=parent")
 	s.define("data")
 	ci := s.writer("ci", "data")
 	_, answer := s.trust("shop")
 	begins(t, answer, "conflict: the command needs version 7")
 	begins(t, s.send(nil, detach("parent")), "conflict: the command needs version 7")
 	begins(t, s.as(ci, "put child scope=data needs=parent"), "not_found")
-	s.run(fmt.Sprint("raise-version ", versionKeptNeeds))
+	s.run(fmt.Sprint("raise-version ", feature.KeptNeeds.Version()))
 	begins(t, s.as(ci, "put child scope=data needs=parent"), "done")
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -53,7 +54,7 @@ func TestOnlyAdminsOfTheClusterSetQuotas(t *testing.T) {
 func TestQuotasWaitForTheUpgrade(t *testing.T) {
 	s := newScript()
 	defer s.state.Close()
-	s.run(fmt.Sprint("raise-version ", versionQuotas-1))
+	s.run(fmt.Sprint("raise-version ", feature.Quotas.Version()-1))
 	s.define("busy")
 	begins(t, s.limit(nil, quotas{orrery.QuotaJobs: 1}), "conflict: the command needs version 7")
 	begins(t, s.send(nil, writeNamed(options{}, wire.FromResource(orrery.Resource{Name: "db", Scope: "busy"}), &orrerypb.WriteNamed{})), "conflict: the command needs version 7")
@@ -130,12 +131,12 @@ func TestARestoreKeepsTheQuotas(t *testing.T) {
 	now.limit(nil, quotas{orrery.QuotaJobs: 1, orrery.QuotaRuns: 0})
 	backup := newScript()
 	defer backup.state.Close()
-	for _, line := range []string{fmt.Sprint("raise-version ", versionQuotas-1), "put a scope=busy", "put b scope=busy", "run a"} {
+	for _, line := range []string{fmt.Sprint("raise-version ", feature.Quotas.Version()-1), "put a scope=busy", "put b scope=busy", "run a"} {
 		backup.run(line)
 	}
 	backup.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch, Above: Counters{UID: 2}, Work: now.state.work()})
 	backup.wantFills(t, nil, "busy jobs 2/1, busy runs 0/0+1")
-	if err := backup.state.CheckInvariants(); err != nil || backup.state.Meta().Version < versionQuotas {
+	if err := backup.state.CheckInvariants(); err != nil || !feature.Has(backup.state.Meta().Version, feature.Quotas) {
 		t.Errorf("version %d: %v", backup.state.Meta().Version, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -95,7 +96,7 @@ func (c *transaction) newRepair(old *execution, request string) *execution {
 	if len(x.Rerun) > 0 {
 		x.Total = old.Total
 	}
-	if c.raisedTo(versionRepairPrefers) {
+	if c.Has(feature.RepairPrefers) {
 		x.Prefers, x.SeenBy = old.Prefers, old.SeenBy
 	}
 	pinned := len(old.Members) > 0 || runsOnSeveral(x.def, old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseBoot
@@ -131,7 +132,7 @@ func (c *transaction) rerunFailed(x *execution, old *orrerypb.ExecutionRecord) {
 		if !old.Progress.GetItems() {
 			x.Members = append(x.Members, slot.Member)
 		}
-		if index, total := PositionOf(old, i, slot.Item); c.raisedTo(versionFanOut) && (total > 1 || slot.Item != nil) {
+		if index, total := PositionOf(old, i, slot.Item); c.Has(feature.FanOut) && (total > 1 || slot.Item != nil) {
 			x.Rerun, x.Total = append(x.Rerun, &orrerypb.Item{Index: index, Text: slot.Item.GetText()}), total
 		}
 	}
@@ -147,7 +148,7 @@ func (c *transaction) markDone(x, old *execution, command *orrerypb.Repair) {
 
 // forgetBroken removes an execution that leaves the history from its tree.
 func (c *transaction) forgetBroken(x *execution) {
-	if x.Outcome == uint32(orrery.OutcomeSucceeded) || !c.raisedTo(versionValues) {
+	if x.Outcome == uint32(orrery.OutcomeSucceeded) || !c.Has(feature.Values) {
 		return
 	}
 	if tree := loadTree(c.t, x.Root); slices.Contains(tree.GetBroken(), x.Id) {
@@ -205,7 +206,7 @@ func (c *transaction) beginFailurePause(j *job, x *execution) {
 	}), former)
 	c.author, j.Failures, j.PausedAfter, x.Pause = author, 0, true, name
 	j.FailurePause = ifElse(name == usual, "", name)
-	if c.raisedTo(versionGate) {
+	if c.Has(feature.Holds) {
 		j.PausedAfterFence, j.justPaused = c.meta.LastFence, true
 	}
 }
@@ -225,5 +226,5 @@ func (c *transaction) endFailurePause(j *job) {
 // isForeignPause reports whether a pause exists and belongs to another scope than a job.
 func (c *transaction) isForeignPause(j *job, name string) bool {
 	record := c.s.catalog.current(refOf(wire.KindPause, name))
-	return record != nil && record.Named.Pause.GetScope() != j.Scope && c.raisedTo(versionReach) && c.s.catalog.Scoped()
+	return record != nil && record.Named.Pause.GetScope() != j.Scope && c.Has(feature.Reach) && c.s.catalog.Scoped()
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -39,7 +40,7 @@ func (s *State) grantsOf(t *tx, author *orrerypb.Author, at int64) ([]*orrerypb.
 			return nil, orrery.Errorf(orrery.Forbidden, "the cluster has scopes, so every request needs a token")
 		}
 	case WayProxy:
-		if author.Proxy != 0 && KnowsPeople(s.meta.Version) && loadToken(t, author.Proxy).GetExpiresNs() <= at {
+		if author.Proxy != 0 && s.has(feature.People) && loadToken(t, author.Proxy).GetExpiresNs() <= at {
 			return nil, orrery.Errorf(orrery.Forbidden, "the token of the proxy has expired or was revoked")
 		}
 		return s.grantsOfPerson(author.Who, author.Groups), nil
@@ -78,7 +79,7 @@ func (s *State) rightsOf(t *tx, author *orrerypb.Author, at int64) (orrery.Right
 // the member or leader that accepted it believed.
 func (c *transaction) authorize(command *orrerypb.Command) *orrerypb.Answer {
 	c.rights, c.scope = allRights, ""
-	if c.author == nil || !c.raisedTo(versionScopes) {
+	if c.author == nil || !c.Has(feature.Scopes) {
 		return nil
 	}
 	var err error
@@ -253,7 +254,7 @@ func (c *transaction) permitPut(job *orrerypb.Job) (err error) {
 // addedNeeds returns the needs and waits of a job that its stored version lacks. In another scope, all are new.
 func (c *transaction) addedNeeds(job *orrerypb.Job) []*orrerypb.Need {
 	stored := c.stored(job.GetName())
-	if !c.raisedTo(versionKeptNeeds) || scopeOfJob(stored) != scopeOfJob(job) {
+	if !c.Has(feature.KeptNeeds) || scopeOfJob(stored) != scopeOfJob(job) {
 		stored = nil
 	}
 	return slices.Concat(without(job.GetNeeds(), namesOfNeeds(stored.GetNeeds())...), without(job.GetWaitFor(), namesOfNeeds(stored.GetWaitFor())...))
@@ -306,7 +307,7 @@ func (c *transaction) permitToken(command *orrerypb.WriteToken) error {
 		return orrery.Errorf(orrery.Forbidden, "tokens protect nothing while callers need none: add an api-token with the role admin to the configuration, and use that")
 	case way == WayToken, way == WayPipeline:
 		return orrery.Errorf(orrery.Forbidden, "a token of the cluster cannot create others: log in, or use a token of the configuration")
-	case token.Worker && c.raisedTo(versionWorkers) && !c.author.Admin:
+	case token.Worker && c.Has(feature.Workers) && !c.author.Admin:
 		return orrery.Errorf(orrery.Forbidden, "a token for workers decides where the jobs of a scope run, so it needs the role admin in the whole cluster (scope *)")
 	default:
 		return c.checkRole(orrery.RoleAdmin, token.Scope, nil)

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -32,7 +33,7 @@ func (s *State) rulesOf(record *orrerypb.JobRecord) orrery.Rules {
 	return schedule.Rules6
 }
 
-func (s *State) hadVersion7() bool { return s.meta.Version >= versionLegacy && !s.meta.SkippedSeven }
+func (s *State) hadVersion7() bool { return s.has(feature.Legacy) && !s.meta.SkippedSeven }
 
 // hasMovedDates reports whether release 1.1.0 has changed how W counts in a job that 1.0.0 wrote.
 func (s *State) hasMovedDates(record *orrerypb.JobRecord) bool {
@@ -66,7 +67,7 @@ func mayDependOnRules(w *orrerypb.Job) bool {
 
 // rulesOfWrite returns the number for the record of a definition that is written now. It is 0 before version 8.
 func (c *transaction) rulesOfWrite() uint32 {
-	if !c.raisedTo(versionRules) {
+	if !c.Has(feature.Rules) {
 		return 0
 	}
 	return uint32(schedule.Rules8)
@@ -75,7 +76,7 @@ func (c *transaction) rulesOfWrite() uint32 {
 // migrateRules records the rules of the calendars and pauses of a state that had a former version. A pause of release 1.0.0
 // held no executions.
 func (c *transaction) migrateRules(former uint32) {
-	c.meta.SkippedSeven = former < versionLegacy
+	c.meta.SkippedSeven = !feature.Has(former, feature.Legacy)
 	migrated := false
 	for _, ref := range c.s.catalog.refs("") {
 		for _, v := range c.s.catalog.versions[ref] {
@@ -84,7 +85,7 @@ func (c *transaction) migrateRules(former uint32) {
 			}
 			record := proto.CloneOf(v.NamedRecord)
 			record.Rules = former
-			if p := record.Named.Pause; former < versionGate && p != nil && len(p.Members) == 0 && p.Holds == 0 {
+			if p := record.Named.Pause; !feature.Has(former, feature.Holds) && p != nil && len(p.Members) == 0 && p.Holds == 0 {
 				p.Holds = uint32(orrery.HoldsDue)
 			}
 			c.t.Put(namedKey(ref, v.Version), encode(record))

@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -32,7 +33,7 @@ func (c *transaction) setPaused(command *orrerypb.SetPaused) *orrerypb.Answer {
 	switch {
 	case one && !command.Paused:
 		schedule, writes, one = false, false, false
-	case command.Writes, command.ForWrites && c.raisedTo(versionPauseWrites):
+	case command.Writes, command.ForWrites && c.Has(feature.PauseWrites):
 		writes = command.Paused
 	default:
 		schedule, one = command.Paused, false
@@ -73,7 +74,7 @@ func (c *transaction) migratePause() {
 // data. It is true if the state's version does not track this.
 func (s *State) FollowsZones(release string) bool {
 	meta := s.Meta()
-	return meta.GetVersion() < versionMoveDue || meta.GetZones() == release
+	return !feature.Has(meta.GetVersion(), feature.MoveDue) || meta.GetZones() == release
 }
 
 // moveDue moves the next due times of jobs that are as the leader saw them, if the cluster's zone
@@ -127,7 +128,7 @@ func (c *transaction) mayMove(j *job, moved *orrerypb.MovedDue) bool {
 	case next != 0 && next <= j.LastDecidedNs:
 		return c.undecide(j, next)
 	case j.NextNs == 0 && len(j.def.calendars) == 0:
-		return c.raisedTo(versionSetClock) && next > c.at
+		return c.Has(feature.SetClock) && next > c.at
 	}
 	return true
 }
@@ -146,7 +147,7 @@ func (c *transaction) setClusterConfig(command *orrerypb.SetClusterConfig) *orre
 	c.meta.Config = command.Config
 	if otherTimes {
 		c.meta.Zones = "" // affects jobs that use the cluster's setting
-		if c.raisedTo(versionMoveDue) {
+		if c.Has(feature.MoveDue) {
 			c.meta.ZoneSet = c.s.index
 		}
 		c.reviseAll()
@@ -176,10 +177,10 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		move(&x.CreatedNs)
 		move(&x.ReleasedNs)
 		move(&x.ReadyNs)
-		if c.raisedTo(versionGate) {
+		if c.Has(feature.Holds) {
 			move(&x.StartedNs) // see lacksMemberSince
 		}
-		if c.raisedTo(versionGate) && !hasSlots(x.ExecutionRecord) && x.DueNs > x.CreatedNs {
+		if c.Has(feature.Holds) && !hasSlots(x.ExecutionRecord) && x.DueNs > x.CreatedNs {
 			x.Revision++ // see startWithin
 		}
 		if x.Watch != nil {
@@ -187,7 +188,7 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		}
 		for i, slot := range c.slots(x) {
 			move(&slot.BackoffSetNs)
-			if a := lastAttempt(slot); a != nil && c.raisedTo(versionFiredOnce) && slot.State == uint32(orrery.StateRunning) && x.Elsewhere {
+			if a := lastAttempt(slot); a != nil && c.Has(feature.FiredOnce) && slot.State == uint32(orrery.StateRunning) && x.Elsewhere {
 				move(&a.Result.StartedNs) // its run time is the difference of two stamps
 			}
 			c.saveSlot(x, i)

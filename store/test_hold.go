@@ -15,9 +15,6 @@ import (
 // A test run has no execution, so what it holds of the cluster's resources is a record of its own. Its member renews and
 // releases it. The leader lets it expire by its boot-time clock, so that no step of the time ends it early.
 
-// versionTestHolds is the version from which test runs hold resources.
-const versionTestHolds = 8
-
 // holdForTest takes one step of a hold. Only members send it, after they have checked their caller's rights.
 func (c *transaction) holdForTest(command *orrerypb.HoldForTest) *orrerypb.Answer {
 	id := command.GetTake().GetId() + command.GetRenew() + command.GetRelease() + command.GetExpire().GetId()

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -184,7 +185,7 @@ func resultsByKey(x *orrerypb.ExecutionRecord) map[string]*orrerypb.Values {
 // last attempt count, so those of earlier attempts are dropped.
 func (c *transaction) keepResults(x *execution, slot *orrerypb.SlotRecord) {
 	last := lastAttempt(slot)
-	if !c.raisedTo(versionValues) {
+	if !c.Has(feature.Values) {
 		return // older servers keep them too, as a field that they do not know
 	}
 	for _, a := range slot.Attempts {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -20,7 +21,7 @@ func (c *transaction) date() orrery.Date { return orrery.DateOf(wire.Time(c.at),
 
 // dateToStore returns the date to store with an execution.
 func (c *transaction) dateToStore(date int32) int32 {
-	if !c.raisedTo(versionDates) {
+	if !c.Has(feature.Dates) {
 		return 0
 	}
 	return date
@@ -100,7 +101,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 		}
 	}
 	c.saveJob(j)
-	if c.s.knobs["never-release"] || c.raisedTo(versionGate) {
+	if c.s.knobs["never-release"] || c.Has(feature.Holds) {
 		return
 	}
 	for _, uid := range waiters {
@@ -111,7 +112,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 // reviewWaitersOf examines the executions that wait for a job, or for one that runs after it: those for a date, or all if
 // date is 0.
 func (c *transaction) reviewWaitersOf(j *job, date int32) {
-	if c.meta.Awaiting == 0 || !c.raisedTo(versionGate) || j.Deleted || c.s.knobs["never-release"] {
+	if c.meta.Awaiting == 0 || !c.Has(feature.Holds) || j.Deleted || c.s.knobs["never-release"] {
 		return
 	}
 	for _, uid := range c.descendants(j, edgeNeeds) {
@@ -177,7 +178,7 @@ func (c *transaction) unmetWaits(j *job, x *execution) (names []string) {
 // isDateOpen reports whether a job will run again for the date of a waiter: it, or a job that it runs after, has a run
 // that was due by the waiter's time and has not ended.
 func (c *transaction) isDateOpen(awaited *job, waiter *execution) bool {
-	if !c.raisedTo(versionGate) || c.s.knobs["first-end-closes-date"] {
+	if !c.Has(feature.Holds) || c.s.knobs["first-end-closes-date"] {
 		return false
 	}
 	due := cmp.Or(waiter.DueNs, waiter.CreatedNs)
@@ -236,7 +237,7 @@ func (c *transaction) await(j *job, x *execution) bool {
 // wait_for is now satisfied.
 func (c *transaction) reviewWaits(uid uint64, prefix string) {
 	ids := allIDs(c.t, prefix)
-	if c.raisedTo(versionGate) {
+	if c.Has(feature.Holds) {
 		slices.Sort(ids) // by age, not by date
 	}
 	for _, id := range ids {
@@ -246,7 +247,7 @@ func (c *transaction) reviewWaits(uid uint64, prefix string) {
 		}
 		j := c.job(uid)
 		switch names := c.unmetWaits(j, x); {
-		case c.raisedTo(versionGate) && (j.Deleted || j.Over || x.Backfill != 0 && x.Backfill == c.stopping): // it is about to be ended
+		case c.Has(feature.Holds) && (j.Deleted || j.Over || x.Backfill != 0 && x.Backfill == c.stopping): // it is about to be ended
 		case len(names) == 0:
 			c.endWait(j, x)
 		case !slices.Equal(names, x.WaitsFor):

@@ -30,7 +30,7 @@ var walls = []struct{ from, to, why string }{
 }
 
 // gatewayNames matches what it takes to read the cluster's version, or to see how a server answers a request.
-var gatewayNames = regexp.MustCompile(`^(store\.(Knows\w+|NeedsVersion|CheckRaised)|orrerypb\.(Request|Request_\w+|Response))$`)
+var gatewayNames = regexp.MustCompile(`^(store\.(Knows\w+|NeedsVersion|CheckRaised)|feature\.Has|orrerypb\.(Request|Request_\w+|Response))$`)
 
 // within reports whether a path is the pattern or, if that ends in /..., below it.
 func within(p, pattern string) bool {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -11,7 +12,7 @@ import (
 // Bookings returns a page of a job's bookings, and their number. cut reports that another page follows.
 func (c *Client) Bookings(r *orrerypb.ListBookingsRequest) (page []*orrerypb.Booking, total int, cut bool, err error) {
 	if r.GetFailed() {
-		if s, err := c.Settings(); err != nil || !store.KnowsRetries(s.version) {
+		if s, err := c.Settings(); err != nil || !s.Has(feature.BookingRetries) {
 			return nil, 0, false, cmp.Or[error](err, orrery.Errorf(orrery.Conflict, "failed bookings are listed once all servers run this release"))
 		}
 	}

@@ -57,7 +57,7 @@ const (
 	MaxJobsBytes = actors.MaxRequest - MaxMemo - 4<<10
 )
 
-// WriteJobs makes all changes atomically; the state must support that: see [Settings.StoresLists]. It returns the memo
+// WriteJobs makes all changes atomically; the state must have [feature.Lists]. It returns the memo
 // of the first request with this idempotency key.
 func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err error) {
 	for _, put := range all.Puts {

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -103,7 +104,7 @@ func (c *Client) SealUnchecked(params orrery.Params, values map[string]string) (
 func (c *Client) SealResults(results map[string]string, secret []string) (shown map[string]string, sealed map[string][]byte, err error) {
 	key := c.gateway.vault.ResultsKey()
 	s, err := c.Settings()
-	if err != nil || key == nil || !store.KnowsSealedResults(s.version) {
+	if err != nil || key == nil || !s.Has(feature.HandOver) {
 		return results, nil, err
 	}
 	shown, hidden := orrery.HideResults(results, secret, task.Masks(nil).ApplyWith)

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -28,7 +29,7 @@ func (c *Client) Select(filter string, find func() ([]string, error)) ([]string,
 	if err != nil {
 		return nil, err
 	}
-	if !settings.StoresLists() {
+	if !settings.Has(feature.Lists) {
 		return c.gateway.selections.get(c.Caller().keySpace()+"/"+key, filter, find)
 	}
 	names, err := find()

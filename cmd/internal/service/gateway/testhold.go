@@ -1,14 +1,6 @@
 package gateway
 
-import (
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
-)
-
-// CanHoldForTests reports whether the cluster's state knows test runs that hold resources.
-func (s Settings) CanHoldForTests() bool {
-	return store.CheckRaised(&orrerypb.Command{Body: &orrerypb.Command_HoldForTest{}}, s.version) == nil
-}
+import "github.com/orrery-scheduler/orrery/proto/orrerypb"
 
 // HoldForTest takes, renews or releases the resources of a test run. It acts as the member, so that a hold is released
 // even if the caller has lost its rights since. The error has code Conflict if they are not free, and NotFound if a

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -91,7 +92,7 @@ func (c *Client) CreateLogin(hash []byte, who Caller, until time.Time) error {
 // EndLogins ends the logins of a person whom the member has authenticated, and refused. It does nothing until all servers
 // are upgraded.
 func (c *Client) EndLogins(who Caller) error {
-	if s, err := c.AsMember().Settings(); err != nil || !s.KnowsPeople() {
+	if s, err := c.AsMember().Settings(); err != nil || !s.Has(feature.People) {
 		return err
 	}
 	return c.commitFor(who, &orrerypb.WriteToken{Change: &orrerypb.WriteToken_EndLogins{EndLogins: true}})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -62,7 +63,7 @@ func (c *Client) untilUpgraded(read func() (*orrerypb.Response, error)) (*orrery
 // checkSearches fails with Conflict while a server may run a release that would ignore the text to search for.
 func (c *Client) checkSearches() error {
 	s, err := c.Settings()
-	if err == nil && !store.KnowsSearches(s.version) {
+	if err == nil && !s.Has(feature.Searches) {
 		return orrery.Errorf(orrery.Conflict, "descriptions and the keys of bookings are searched once all servers run this release")
 	}
 	return err
@@ -70,7 +71,7 @@ func (c *Client) checkSearches() error {
 
 // checkWorkers fails with Conflict while the leader may run a release that would ignore what makes a token a worker's.
 func (c *Client) checkWorkers() error {
-	knows := func(s Settings) bool { return store.KnowsWorkers(s.version) }
+	knows := func(s Settings) bool { return s.Has(feature.Workers) }
 	s, err := c.Settings()
 	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
 		return orrery.Errorf(orrery.Conflict, "role worker: remote workers need this release on all servers: upgrade them first; orrery member list shows their versions")
@@ -108,22 +109,13 @@ func checkFiltersApplied(req *orrerypb.ListExecutionsRequest, response *orrerypb
 // StateVersion returns the version that the state was raised to.
 func (s Settings) StateVersion() uint32 { return s.version }
 
-// StoresLists reports whether the state can write several jobs at once: see [Client.WriteJobs].
-func (s Settings) StoresLists() bool { return store.KnowsLists(s.version) }
-
-// KnowsHolds reports whether the state has holds, and backfills of single dates.
-func (s Settings) KnowsHolds() bool { return store.KnowsHolds(s.version) }
-
-// KnowsPeople reports whether the state tells an address from a group, and people by more than their names.
-func (s Settings) KnowsPeople() bool { return store.KnowsPeople(s.version) }
-
-// StoresTokens reports whether the state has scopes and tokens.
-func (s Settings) StoresTokens() bool { return store.KnowsScopes(s.version) }
+// Has reports whether the state has a feature.
+func (s Settings) Has(f feature.Feature) bool { return feature.Has(s.version, f) }
 
 // CheckUnenforcedPause returns [ErrWritesPaused] if writes of jobs are paused although the state would accept them. One
 // of an older version has only the pause of the schedule, which then stands for both.
 func (s Settings) CheckUnenforcedPause() error {
-	if s.SchedulePaused && !store.KnowsPauseOfWrites(s.version) {
+	if s.SchedulePaused && !s.Has(feature.PauseWrites) {
 		return ErrWritesPaused
 	}
 	return nil
@@ -142,7 +134,7 @@ func FeaturesOf(job orrery.Job, tally *orrerypb.Tally) Features {
 
 // Supports reports whether the state's version has the features.
 func (s Settings) Supports(f Features) bool {
-	return (!f.Tally || store.KnowsTally(s.version)) && (!f.Compat || store.KnowsCompat(s.version))
+	return (!f.Tally || s.Has(feature.Tally)) && (!f.Compat || s.Has(feature.Compat))
 }
 
 // Await waits a few seconds for the state to support the features. It returns the latest settings that it could read.
@@ -177,17 +169,17 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 		for _, put := range body.WriteJobs.GetPuts() {
 			list.Puts = append(list.Puts, &orrerypb.PutJob{Job: put.GetJob()})
 		}
-		if write := (&orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}); store.KnowsFanOut(store.NeedsVersion(write)) {
+		if write := (&orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}); feature.Has(store.NeedsVersion(write), feature.FanOut) {
 			command = write
 		}
 	case *orrerypb.Request_PutSecret:
 		command.Body = &orrerypb.Command_PutSecret{PutSecret: body.PutSecret}
 	case *orrerypb.Request_WriteNamed:
-		if write := (&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: body.WriteNamed}}); store.KnowsPipelines(store.NeedsVersion(write)) {
+		if write := (&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: body.WriteNamed}}); feature.Has(store.NeedsVersion(write), feature.Pipelines) {
 			command = write
 		}
 	case *orrerypb.Request_Repair:
-		if repair := (&orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: body.Repair}}); store.KnowsRetries(store.NeedsVersion(repair)) {
+		if repair := (&orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: body.Repair}}); feature.Has(store.NeedsVersion(repair), feature.BookingRetries) {
 			command, code = repair, orrery.Conflict
 		}
 	case *orrerypb.Request_SetArchive:
@@ -196,7 +188,7 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 		command.Body, code = &orrerypb.Command_SetClusterConfig{SetClusterConfig: body.Config}, orrery.Conflict
 	}
 	needs := store.NeedsVersion(command)
-	if !store.KnowsScopes(needs) {
+	if !feature.Has(needs, feature.Scopes) {
 		return nil
 	}
 	s, err := c.Settings()

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -44,7 +45,7 @@ func (l *List) apply() (iter.Seq[api.Change], error) {
 	if err != nil {
 		return nil, err
 	}
-	if atomic := jobs.fits() && l.named == nil; !atomic && settings.StoresLists() { // otherwise the state recognizes a retry
+	if atomic := jobs.fits() && l.named == nil; !atomic && settings.Has(feature.Lists) { // otherwise the state recognizes a retry
 		if first := c.StoredMemo(); first != nil {
 			return retried(l.jobs, first), nil
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -34,7 +35,7 @@ func keptRules(view *orrerypb.JobView, job orrery.Job, k gateway.Catalog) orrery
 		return job.Rules
 	}
 	stored := gateway.DefinitionOf(view)
-	if jobs.KeepsRules(stored) && k.StateVersion() < uint32(schedule.CurrentRules) {
+	if jobs.KeepsRules(stored) && !k.Has(feature.Of(uint32(schedule.CurrentRules))) {
 		return stored.Rules
 	}
 	return api.WithKeptRules(job, stored, k.Config).Rules

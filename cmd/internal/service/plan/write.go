@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -89,8 +90,8 @@ func (e *entry) fits() bool { return e.size <= gateway.MaxJobsBytes }
 // write makes the changes atomically. If they do not fit, or the state cannot do that yet, oneByOne makes them. The state
 // stores memo for retries; first is that of the request's first try.
 func (e *entry) write(c *gateway.Client, s gateway.Settings, memo []byte, oneByOne func() error) (first []byte, err error) {
-	if !e.fits() || !s.StoresLists() {
-		if err := oneByOne(); err != nil || !s.StoresLists() {
+	if !e.fits() || !s.Has(feature.Lists) {
+		if err := oneByOne(); err != nil || !s.Has(feature.Lists) {
 			return memo, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -55,7 +56,7 @@ func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillReq
 	k, err := c.LatestCatalog()
 	switch {
 	case err != nil:
-	case !k.KnowsHolds() && (b.Failed || b.StopOnFailure || b.Dates != nil): // an older leader would ignore them
+	case !k.Has(feature.Holds) && (b.Failed || b.StopOnFailure || b.Dates != nil): // an older leader would ignore them
 		err = gateway.ErrOlderRelease
 	case b.Failed:
 		err = chooseFailedDates(c, b, request)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -62,7 +63,7 @@ func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[st
 	shared := maps.Clone(job.Uses)
 	maps.DeleteFunc(shared, func(name string, _ int64) bool { _, ofCluster := k.Capacities[name]; return !ofCluster })
 	holds := len(shared) > 0
-	if holds && !k.CanHoldForTests() {
+	if holds && !k.Has(feature.TestHolds) {
 		return nil, orrery.Errorf(orrery.Conflict, "job %q uses %s, which a test run cannot hold until all servers are upgraded: save the job and run it, or remove uses.%[2]s for the test",
 			job.Name, slices.Min(slices.Collect(maps.Keys(shared))))
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -52,7 +53,7 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 	for _, problem := range firstOf(unworkable, "%d more scopes have no member or lack a secret") {
 		s.ProblemOf(api.KindScope, "%s", problem)
 	}
-	if len(c.Caller().Rights.Where(orrery.RoleAdmin)) > 0 && k.StoresTokens() {
+	if len(c.Caller().Rights.Where(orrery.RoleAdmin)) > 0 && k.Has(feature.Scopes) {
 		tokens, _ := c.Tokens() // the other parts report a failure
 		for _, t := range tokens {
 			if left := time.Until(t.ExpiresAt); t.Scope != "" && 0 < left && left < min(tokenNotice, t.ExpiresAt.Sub(t.CreatedAt)/2) {
@@ -78,7 +79,7 @@ func mayShareMembers(a, b *orrery.Scope) bool {
 // ambiguousRoles warns the admins of a scope of entries from an earlier release that a group can pass for.
 func ambiguousRoles(c *gateway.Client, k gateway.Catalog) (warnings []string) {
 	for _, name := range append([]string{orrery.AllScopes}, k.ScopeNames()...) {
-		if entries := store.AmbiguousEntries(k.Record(api.KindScope, name)); len(entries) > 0 && c.Caller().Rights.May(orrery.RoleAdmin, name) && k.KnowsPeople() {
+		if entries := store.AmbiguousEntries(k.Record(api.KindScope, name)); len(entries) > 0 && c.Caller().Rights.May(orrery.RoleAdmin, name) && k.Has(feature.People) {
 			warnings = append(warnings, fmt.Sprintf("scope %s gives a role to %[2]s, and so also to any group of that name: write user:%[2]s or group:%[2]s", name, entries[0]))
 		}
 	}

@@ -1,0 +1,144 @@
+// Package feature lists what each version of the replicated state has brought. [Has] is the only way to ask whether a
+// state has reached a version: code names what it needs, and never a number.
+//
+// A gate on a feature stays forever, because the logs of earlier releases are replayed under their own rules.
+package feature
+
+// Feature is something that a version has brought. Features are distinct, and sort by their version, so the greatest
+// of several needs the latest one. The zero value is no feature, which every version has.
+type Feature uint32
+
+// perVersion bounds the features of one version.
+const perVersion = 1 << 8
+
+// Has reports whether a state of that version has the feature. For a release, pass the version that it offers.
+func Has(version uint32, f Feature) bool { return version >= f.Version() }
+
+// Version returns the version that brought f, as log entries and messages name it.
+func (f Feature) Version() uint32 { return uint32(f / perVersion) }
+
+// Of returns a feature that stands for a whole version, for a number that a definition or a release names.
+func Of(version uint32) Feature { return Feature(min(version, 1<<24-1) * perVersion) }
+
+// Basics is what a new state has, before its first raise.
+const Basics Feature = 1 * perVersion
+
+// Version 2: commit 1879a41.
+const (
+	_ Feature = 2*perVersion + iota
+
+	ClearHistory // ClearHistory; jobs record when their counters start
+	DayCounts    // counts by day
+	StartNotices // notifications of starts, and only of wanted ends
+)
+
+// Version 3 was never released, nor was 4: both are part of 5. Their numbers must stay, because servers of version 5
+// write them into log entries and into stored answers.
+const (
+	_ Feature = 3*perVersion + iota
+
+	SkipsApart   // skips are kept and counted apart from runs; the latest failure is kept
+	JobEnds      // expired jobs are kept; ephemeral jobs end with their first success
+	PauseWrites  // writes of jobs can be paused separately
+	Tally        // jobs can import their counters
+	Boot         // @reboot jobs
+	Unplaced     // a due time that finds no member in time is missed
+	NoticeRecord // notifications contain the execution that they report
+	Audit        // the audit log
+	Secrets      // secrets
+)
+
+// Version 4.
+const (
+	_ Feature = 4*perVersion + iota
+
+	MoveDue        // next due times follow new zone data and the cluster's zone
+	FormerVersions // earlier versions of jobs are kept, with their authors
+)
+
+// Version 5: commit 48d6b2b.
+const (
+	_ Feature = 5*perVersion + iota
+
+	Spans    // jobs record how long their attempts ran
+	Priority // waiting executions are placed by priority
+	Alerts   // alerts: missed, slow, recovered
+)
+
+// Version 6: release 1.0.0.
+const (
+	_ Feature = 6*perVersion + iota
+
+	Withdrawals   // attempts that never started are placed again
+	Stranding     // slots whose member does not return are ended
+	StartDeadline // executions past their start_deadline are skipped, not failed
+	Lists         // a list of jobs is written atomically
+	OwnChildren   // a deleted job triggers no dependents
+	SetClock      // the cluster's time can be stepped
+	Compat        // jobs can follow Dkron's rules
+	StartsAt      // a job does not run after others before its starts_at
+	NoHistory     // jobs can keep no history
+	Named         // calendars, pauses and resources
+	Bookings      // bookings
+	Dates         // runs have dates; wait_for, finish_by; backfills have a record and a lane
+	Values        // parameters, results, repairs, pause_after
+	NoticeSlots   // notifications contain the outcome of each slot
+	Scopes        // scopes can be defined, and their rights are checked; tokens and logins
+	Ungated       // rules that 1.0.0 applied at every version: see store/dropped.go
+	Pings         // jobs elsewhere
+)
+
+// Version 7: release 1.1.0.
+const (
+	_ Feature = 7*perVersion + iota
+
+	Archive         // the archive and its outbox
+	Compare         // servers compare their states
+	Replay          // jobs elsewhere from before version 6 are indexed; dropped writes are recorded
+	MissedAlerts    // missed runs are notified by default
+	RepairPrefers   // the repair of a file's run goes to the member that has the file
+	KeptWaiters     // overlap: replace cancels no catch-up or repair that was waiting
+	Legacy          // records say whether their job is legacy
+	FiredOnce       // a due time that has fired stays decided when the time steps back
+	Orphans         // attempts stay open when another machine takes their member's name
+	Arguments       // containers have args and an entrypoint
+	NoticeOrigin    // notifications contain the values, key and file of their run
+	SignedExit      // the exit code of a ping has a sign
+	BookingRetries  // bookings keep what a retry needs, and follow it; a retry can have other values
+	HandOver        // the next jobs get 4 KiB of output, stdout, and secret results sealed
+	Sources         // an edited trigger keeps its start; a file's run stays where it was seen; only_asks
+	Starter         // runs by hand and those of backfills record who started them
+	People          // a person is iss and sub; an address is no group; a proxy's token is checked
+	Acknowledge     // the problems of a job can be acknowledged
+	NotifySecrets   // the notify of a scope keeps a secret from being removed
+	AuditMoves      // manual bookings have an audit row, and so has the scope that something leaves
+	RunTime         // executions record their run time
+	Shares          // no scope uses up a shared table; logins have their own limit
+	Detach          // the team of a job can end the dependencies of other scopes on it
+	Rename          // jobs can be renamed
+	Pipelines       // scopes give roles to pipelines, and to the tokens of other scopes
+	KeptNeeds       // a job keeps its dependencies on jobs that its author may not read
+	Reach           // commands leave alone the scopes in which their author lacks the role
+	JobLimit        // a cluster has at most MaxJobs jobs
+	PackedSnapshots // the snapshots of a large state are compressed
+	Quotas          // scopes have quotas; resources can belong to a scope
+	ReservedUsers   // the scopes of a new cluster keep other jobs off their users
+	KeptByAge       // by default 100 runs are kept, and failures, misses and repairs by age; cuts are recorded
+	ReadyStamp      // executions record since when they wait for members
+	Resumed         // an edit or a ping that was computed during a pause does not outlast it
+	FanOut          // each, parallel and stop_after; a repair keeps the indices of its members
+	Workers         // remote workers; a result counts only from the member of its attempt
+	Holds           // pauses hold starts; waiting executions follow edits; a date is open while runs are due
+	Searches        // descriptions and the keys of bookings are searched
+	Lineage         // an agent knows the incarnations of its data directory
+	Offers          // an Executor answers offers
+)
+
+// Version 8: this build. New features can join it until it is released.
+const (
+	_ Feature = 8*perVersion + iota
+
+	Rules     // definitions record their rules; the keys holds, resource_queue and slash
+	KeptFits  // a waiting execution keeps its version if its values do not fit an edit
+	TestHolds // test runs hold resources
+)
