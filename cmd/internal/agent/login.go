@@ -15,7 +15,7 @@ func (m *member) prepareLogin(next config.Config) (func(), error) {
 	}
 	return func() {
 		if provider.Issuer != "" {
-			m.api.Gate.SetProvider(login.New(provider, m.opts.Network), next.ExternalURL, next.LoginLasts)
+			m.api.Auth.SetProvider(login.New(provider, m.opts.Network), next.ExternalURL, next.LoginLasts)
 		}
 	}, nil
 }

@@ -495,7 +495,7 @@ func (m *member) emit(actor string, event any) {
 		m.drained.Store(true)
 	}
 	if e, ok := event.(actors.ScopesChanged); ok && m.api != nil { // so rare that it may wait for the disk
-		m.api.Gate.SetScoped(e.Scoped)
+		m.api.Auth.SetScoped(e.Scoped)
 		m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) { s.Scoped = e.Scoped })
 	}
 	if e, ok := event.(actors.WorkersChanged); ok {

@@ -148,12 +148,12 @@ func (m *member) prepareCertificate(next config.Config) (func(), error) {
 }
 
 func (m *member) prepareHosts(next config.Config) (func(), error) {
-	return func() { m.api.Gate.SetHosts(hostsOf(next)) }, nil
+	return func() { m.api.Auth.SetHosts(hostsOf(next)) }, nil
 }
 
 func (m *member) prepareProxies(next config.Config) (func(), error) {
 	proxies, err := next.Proxies()
-	return func() { m.api.Gate.SetTrustedProxies(proxies) }, err
+	return func() { m.api.Auth.SetTrustedProxies(proxies) }, err
 }
 
 func (m *member) prepareUI(next config.Config) (func(), error) {
@@ -169,7 +169,7 @@ func (m *member) prepareTokens(next config.Config) (func(), error) {
 	}
 	return func() {
 		m.web.tokens = len(tokens)
-		m.api.Gate.SetTokens(tokens)
+		m.api.Auth.SetTokens(tokens)
 	}, err
 }
 

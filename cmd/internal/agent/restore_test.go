@@ -38,15 +38,15 @@ func (r *running) restore(snapshot []byte, runMissed bool) {
 
 func TestRestoreRepeatsNoRun(t *testing.T) {
 	t.Parallel()
-	ledger := filepath.Join(t.TempDir(), "ledger")
-	billed := func() []string { text, _ := os.ReadFile(ledger); return strings.Fields(string(text)) }
+	invoices := filepath.Join(t.TempDir(), "invoices")
+	billed := func() []string { text, _ := os.ReadFile(invoices); return strings.Fields(string(text)) }
 	r := start(t, devConfig(t))
 	bills := func(more int) {
 		t.Helper()
 		want := len(billed()) + more
 		r.until("further runs", func() bool { return len(billed()) >= want })
 	}
-	job := shell("bill", "@every 1s", "echo $ORRERY_DUE >> "+ledger)
+	job := shell("bill", "@every 1s", "echo $ORRERY_DUE >> "+invoices)
 	job["misfire"] = "all"
 	r.must("POST", "/v1/jobs", job)
 	bills(1)

@@ -95,7 +95,7 @@ func findWorkerToken(c *call) (caller, error) {
 	if err := c.api.admissions.wait(c, hash); err != nil {
 		return caller{}, err
 	}
-	who, _ := c.api.Gate.callerWith(c.r.Context(), hash) // after an error it has no name
+	who, _ := c.api.Auth.callerWith(c.r.Context(), hash) // after an error it has no name
 	switch {
 	case who.Name == "":
 		if token, err := c.api.gateway.AsMember(c.r.Context()).TokenOnLeader(hash[:]); err != nil || token != nil {

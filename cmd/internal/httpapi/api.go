@@ -38,7 +38,7 @@ type Options struct {
 	OpenArchive gateway.OpenArchive // nil: reads end with the state
 
 	Tokens      []auth.Token // none: every caller is admin, until a scope is defined
-	Scoped      bool         // see [Gate.SetScoped]
+	Scoped      bool         // see [Authenticator.SetScoped]
 	Vouching    Vouching     // how a token of the role proxy describes people
 	Hosts       []string     // accepted host names in addition to those of members; see [auth.CheckHost]
 	CORSOrigins []string     // allowed origins of web pages; "*" is all, if there are tokens; none: only the API's own origin
@@ -70,7 +70,7 @@ type Options struct {
 
 // API serves HTTP requests.
 type API struct {
-	Gate *Gate // decides who calls
+	Auth *Authenticator // decides who calls
 
 	backend Backend
 	self    string // the name of this member
@@ -113,14 +113,14 @@ func New(b Backend, o Options) *API {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	a := &API{
-		Gate: newGate(b, o), backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(),
+		Auth: newAuthenticator(b, o), backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(),
 		rates: newRates(o.Rate, 2*o.Rate), shares: shares{open: map[string]int{}}, rehearsals: newRehearsals(),
 		requests: newPool(maxRequests), longLists: newPool(maxLists), testRuns: newPool(maxTestRuns),
 		longSearches: make(chan struct{}, maxLongSearches),
 		document:     sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
 	}
-	a.gateway = gateway.New(b, gateway.Options{Vault: o.Vault, RightsChanged: a.Gate.known.forget, OpenArchive: o.OpenArchive, LeaderMembers: peers{b}.members})
-	a.Gate.gateway = a.gateway
+	a.gateway = gateway.New(b, gateway.Options{Vault: o.Vault, RightsChanged: a.Auth.known.forget, OpenArchive: o.OpenArchive, LeaderMembers: peers{b}.members})
+	a.Auth.gateway = a.gateway
 	variables := withheld.New(a.self, o.Withheld, peers{b}.withheld)
 	a.agenda = agenda.New()
 	a.planner = plan.New(plan.Options{Agenda: a.agenda, Withheld: variables, MaxYAML: o.MaxBody, Members: peers{b}.members, CheckReceivers: checkReceivers})

@@ -79,10 +79,10 @@ func TestHostHeaderIsChecked(t *testing.T) {
 	}
 	eventually(t, "the operator reads which key to set", func() bool { return strings.Contains(log.String(), "http-hosts") })
 
-	w.a.api.Gate.SetHosts([]string{"rebound.example"})
+	w.a.api.Auth.SetHosts([]string{"rebound.example"})
 	ask("rebound.example", "/v1/jobs").want(200, "")
 
-	w.a.api.Gate.SetTokens(tokens(t, auth.TokenLine("x", "read", secret)))
+	w.a.api.Auth.SetTokens(tokens(t, auth.TokenLine("x", "read", secret)))
 	ask("other.example", "/v1/jobs", "Authorization: Bearer "+secret).want(200, "") // browsers never add it automatically
 	password := asPassword("x", secret)
 	ask("other.example", "/v1/jobs", password).want(200, "")
@@ -108,7 +108,7 @@ func TestWildcardOriginNeedsTokens(t *testing.T) {
 	if r := w.a.ask("GET", "/v1/jobs", "", page, "Authorization: Bearer "+secret+"read").want(200, ""); r.header.Get("Access-Control-Allow-Origin") == "" {
 		t.Errorf("%v", r.header)
 	}
-	w.a.api.Gate.SetTokens(nil)
+	w.a.api.Auth.SetTokens(nil)
 	if r := w.a.ask("GET", "/v1/jobs", "", page); r.header.Get("Access-Control-Allow-Origin") != "" {
 		t.Errorf("%v", r.header)
 	}
@@ -131,11 +131,11 @@ func TestRevokingATokenEndsItsStreams(t *testing.T) {
 				go func() { waited <- m.ask("POST", "/v1/jobs/long?wait=1h", "", authorization) }()
 				eventually(t, "three are open", func() bool { return m.api.UnderWay() >= 3 })
 
-				m.api.Gate.SetTokens(tokens(t, line("admin"))) // it keeps all its rights
+				m.api.Auth.SetTokens(tokens(t, line("admin"))) // it keeps all its rights
 				if n := m.api.UnderWay(); n < 3 {
 					t.Errorf("%d are open", n)
 				}
-				m.api.Gate.SetTokens(tokens(t, after...))
+				m.api.Auth.SetTokens(tokens(t, after...))
 				m.ends(events)
 				m.ends(output)
 				select {
@@ -144,7 +144,7 @@ func TestRevokingATokenEndsItsStreams(t *testing.T) {
 				case <-afterPatience():
 					t.Fatal("it waits on")
 				}
-				m.api.Gate.SetTokens(tokens(t, line("write")))
+				m.api.Auth.SetTokens(tokens(t, line("write")))
 			}
 		})
 	}
@@ -154,7 +154,7 @@ func TestRevokingATokenEndsItsStreams(t *testing.T) {
 func TestFirstTokenEndsAnonymousStreams(t *testing.T) {
 	w := newWorld(t)
 	events := w.a.listen("/v1/events")
-	w.a.api.Gate.SetTokens(tokens(t, auth.TokenLine("x", "read", secret)))
+	w.a.api.Auth.SetTokens(tokens(t, auth.TokenLine("x", "read", secret)))
 	w.a.ends(events)
 }
 

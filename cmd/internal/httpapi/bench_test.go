@@ -47,7 +47,7 @@ func BenchmarkListJobs(b *testing.B) {
 // that has a role only in their scope. They take turns, so that other load affects both alike.
 func BenchmarkRights(b *testing.B) {
 	w := &teams{world: withJobs(b, 10_000, `"scope":"shop"`)}
-	w.a.api.Gate.SetTokens(tokens(b, auth.TokenLine("boss", "admin", secret+"admin")))
+	w.a.api.Auth.SetTokens(tokens(b, auth.TokenLine("boss", "admin", secret+"admin")))
 	w.apply("{scope: shop, run_as: any}")
 	callers := []string{secret + "admin", w.token("ci", "shop", "write").Token}
 	var took [2][]float64

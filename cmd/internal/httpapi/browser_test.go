@@ -73,7 +73,7 @@ func TestSessionHasTheRightsOfItsToken(t *testing.T) {
 	if gone := w.b.page("DELETE", "/v1/session", "", cookie).want(204, ""); gone.header.Get("Set-Cookie") != "orrery=; Max-Age=0; HttpOnly; SameSite=Strict" {
 		t.Errorf("set %s", gone.header.Get("Set-Cookie"))
 	}
-	w.a.api.Gate.SetTokens(tokens(t, auth.TokenLine("runner", "run", "another token")))
+	w.a.api.Auth.SetTokens(tokens(t, auth.TokenLine("runner", "run", "another token")))
 	w.a.page("GET", "/v1/jobs", "", cookie).want(401, "log in again")
 }
 
@@ -148,7 +148,7 @@ func TestLogin(t *testing.T) {
 	if !strings.Contains(log.String(), "audit.who=runner") || !strings.Contains(log.String(), "audit.action=log_in") {
 		t.Errorf("the log does not name who logged in: %s", log.String())
 	}
-	w.a.api.Gate.SetTokens(nil)
+	w.a.api.Auth.SetTokens(nil)
 	if r := w.a.page("POST", "/v1/session", login(""), "").want(200, `"tokens":false`); r.cookie() != "" {
 		t.Errorf("a cookie without a login: %v", r.header)
 	}

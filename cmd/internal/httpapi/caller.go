@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// caller is a client that the gate has identified.
+// caller is a client that the Authenticator has identified.
 type caller struct {
 	gateway.Caller
 	grants []*orrerypb.Grant // what the rights of a person come from

@@ -29,37 +29,37 @@ type delivery struct {
 }
 
 // identifyCaller is identify for the routes that also take the key of a job.
-func (g *Gate) identifyCaller(c *call) error {
+func (a *Authenticator) identifyCaller(c *call) error {
 	password, ambient := presentedToken(c.r)
 	_, forwarded := c.r.Context().Value(callerKey{}).(caller)
 	mayHaveKey := auth.HasProof(c.r.Header) || password != "" && !ambient
 	if password == "" && auth.MayBeProbe(c.r.Header) {
-		if err := g.readProbe(c); err != nil || c.delivery != nil {
+		if err := a.readProbe(c); err != nil || c.delivery != nil {
 			return err
 		}
 	}
-	if !mayHaveKey || forwarded || g.noCluster || g.isToken(c, password) {
-		return g.identify(c)
+	if !mayHaveKey || forwarded || a.noCluster || a.isToken(c, password) {
+		return a.identify(c)
 	}
 	// Signatures differ each time, so the job stands in for the token: its callers are not delayed until one is wrong.
 	guess := auth.HashToken("call " + c.r.PathValue("job"))
-	if err := g.guesses.wait(c, guess); err != nil {
+	if err := a.guesses.wait(c, guess); err != nil {
 		return err
 	}
-	view, err := g.gateway.AsMember(c.r.Context()).PeekJob(c.r.PathValue("job"))
+	view, err := a.gateway.AsMember(c.r.Context()).PeekJob(c.r.PathValue("job"))
 	if err != nil && orrery.CodeOf(err) != orrery.NotFound {
 		return errCannotVerify
 	}
 	secrets := gateway.DefinitionOf(view).CallSecrets()
-	if secrets == nil && g.isOpen() {
-		return g.identify(c) // anyone may run it, and credentials are ignored
+	if secrets == nil && a.isOpen() {
+		return a.identify(c) // anyone may run it, and credentials are ignored
 	}
 	if secrets != nil {
-		if err := g.verifyCall(c, view, secrets, password); err != nil {
+		if err := a.verifyCall(c, view, secrets, password); err != nil {
 			return err
 		}
 	}
-	if g.guesses.record(c.r, guess, c.delivery != nil); c.delivery == nil { // the same for all jobs, so that it reveals none
+	if a.guesses.record(c.r, guess, c.delivery != nil); c.delivery == nil { // the same for all jobs, so that it reveals none
 		return c.challenge("this member does not know the token or key, or the signature is wrong or older than five minutes")
 	}
 	return nil
@@ -70,7 +70,7 @@ const maxProbe = 1 << 10
 
 // readProbe sets the call's delivery if its sender only tries the address. The reply is the same for any job, so that it
 // reveals none.
-func (g *Gate) readProbe(c *call) error {
+func (a *Authenticator) readProbe(c *call) error {
 	if c.r.ContentLength < 0 || c.r.ContentLength > maxProbe {
 		return nil
 	}
@@ -83,15 +83,15 @@ func (g *Gate) readProbe(c *call) error {
 }
 
 // isToken reports whether a password is a token. Only one that looks like a token is worth asking the leader.
-func (g *Gate) isToken(c *call, password string) bool {
-	if _, ok := g.sessions.openPass(password); ok {
+func (a *Authenticator) isToken(c *call, password string) bool {
+	if _, ok := a.sessions.openPass(password); ok {
 		return true
 	}
 	hash := auth.HashToken(password)
-	if _, ok := auth.Match(*g.tokens.Load(), hash); ok || password == "" || g.isOpen() {
+	if _, ok := auth.Match(*a.tokens.Load(), hash); ok || password == "" || a.isOpen() {
 		return ok
 	}
-	who, _ := g.lookUp(c.r.Context(), hash, strings.HasPrefix(password, auth.TokenPrefix))
+	who, _ := a.lookUp(c.r.Context(), hash, strings.HasPrefix(password, auth.TokenPrefix))
 	return who.Name != ""
 }
 
@@ -99,11 +99,11 @@ func (g *Gate) isToken(c *call, password string) bool {
 var errCannotVerify = orrery.Errorf(orrery.Unavailable, "the call cannot be verified now: try again")
 
 // verifyCall sets the call's delivery and caller if one of the job's secrets proves it.
-func (g *Gate) verifyCall(c *call, job *orrerypb.JobView, secrets []string, password string) error {
-	if !g.unverified.TryAcquire(1) {
+func (a *Authenticator) verifyCall(c *call, job *orrerypb.JobView, secrets []string, password string) error {
+	if !a.unverified.TryAcquire(1) {
 		return c.overloaded("%d calls are being verified, the maximum: retry soon", maxUnverified)
 	}
-	defer g.unverified.Release(1)
+	defer a.unverified.Release(1)
 	if err := c.limitBody(); err != nil {
 		return err
 	}
@@ -111,14 +111,14 @@ func (g *Gate) verifyCall(c *call, job *orrerypb.JobView, secrets []string, pass
 	if err != nil {
 		return err
 	}
-	sealed, err := g.gateway.AsMember(c.r.Context()).SealedSecrets(secrets)
+	sealed, err := a.gateway.AsMember(c.r.Context()).SealedSecrets(secrets)
 	if err != nil {
 		return errCannotVerify
 	}
 	for _, secret := range sealed {
-		key, err := g.vault.Open(secret.GetName(), secret.GetSealed())
+		key, err := a.vault.Open(secret.GetName(), secret.GetSealed())
 		if err != nil {
-			g.log.Error("cannot verify a call", "job", job.GetState().GetName(), "error", err)
+			a.log.Error("cannot verify a call", "job", job.GetState().GetName(), "error", err)
 			return errCannotVerify
 		}
 		if d, ok := (auth.Call{Header: c.r.Header, Password: password, Body: body, Now: time.Now()}).Verify(key); ok {

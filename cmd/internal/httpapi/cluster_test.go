@@ -271,7 +271,7 @@ func TestTokens(t *testing.T) {
 	w.b.ask("POST", "/v1/raft/transfer-leader", "", with("admin")).want(200, "")
 	w.b.ask("GET", "/v1/raft/peers", "", with("read")).want(200, "")
 
-	w.a.api.Gate.SetTokens(nil)
+	w.a.api.Auth.SetTokens(nil)
 	w.a.ask("GET", "/v1/jobs", "").want(200, "")
 	eventually(t, "the audit line is logged", func() bool {
 		text := log.String()

@@ -86,7 +86,7 @@ func (s sessions) sign(text string, token auth.Hash) string {
 }
 
 // findSession returns the caller identified by a valid session cookie, and a renewed cookie to send or nil.
-func (g *Gate) findSession(r *http.Request) (who caller, renewed *http.Cookie, err error) {
+func (a *Authenticator) findSession(r *http.Request) (who caller, renewed *http.Cookie, err error) {
 	cookie, none := r.Cookie(cookieName(r))
 	if none != nil || strings.Count(cookie.Value, cookieSeparator) != cookieParts-1 {
 		return who, nil, nil
@@ -96,12 +96,12 @@ func (g *Gate) findSession(r *http.Request) (who caller, renewed *http.Cookie, e
 	end, _ := strconv.ParseInt(parts[1], 10, 64)
 	text, until := strings.Join(parts[:cookieParts-1], cookieSeparator), time.UnixMilli(end)
 	signedFor := func(token auth.Hash) bool {
-		return hmac.Equal([]byte(parts[cookieParts-1]), []byte(g.sessions.sign(text, token))) && time.Now().Before(until)
+		return hmac.Equal([]byte(parts[cookieParts-1]), []byte(a.sessions.sign(text, token))) && time.Now().Before(until)
 	}
 	if hash, ok := strings.CutPrefix(string(name), byHash); ok && len(hash) == len(who.token) && signedFor(auth.Hash([]byte(hash))) {
-		who, err = g.lookUp(r.Context(), auth.Hash([]byte(hash)), true)
+		who, err = a.lookUp(r.Context(), auth.Hash([]byte(hash)), true)
 	}
-	for _, t := range *g.tokens.Load() {
+	for _, t := range *a.tokens.Load() {
 		if t.Name == string(name) && signedFor(t.Hash) {
 			who = callerOf(t)
 		}
@@ -111,14 +111,14 @@ func (g *Gate) findSession(r *http.Request) (who caller, renewed *http.Cookie, e
 	}
 	if who.until = until; time.Until(until) < sessionLifetime/2 && path.Dir(r.URL.Path) == "/v1" && !until.Equal(who.expires.Truncate(time.Millisecond)) { // same path as at login
 		who.until = earliest(time.Now().Add(sessionLifetime), who.expires)
-		renewed = g.sessions.cookie(r, who, parts[2])
+		renewed = a.sessions.cookie(r, who, parts[2])
 	}
 	return who, renewed, nil
 }
 
 // sessionCaller authenticates the caller by cookie. Without a valid one, the result has no name.
-func (g *Gate) sessionCaller(c *call) (caller, error) {
-	who, renewed, err := g.findSession(c.r)
+func (a *Authenticator) sessionCaller(c *call) (caller, error) {
+	who, renewed, err := a.findSession(c.r)
 	if renewed != nil {
 		c.setCookie(renewed)
 	}

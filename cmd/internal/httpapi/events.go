@@ -100,7 +100,7 @@ func streamEvents(c *call, q eventParams) error {
 				_ = s.send("lost", "", api.LostEvent{Reason: "the client read too slowly, or the state was replaced: reconnect and reload lists"})
 				return nil
 			}
-			if changesRights(e) && !c.api.Gate.keepsRights(c.r.Context(), c.who) {
+			if changesRights(e) && !c.api.Auth.keepsRights(c.r.Context(), c.who) {
 				return nil
 			}
 			if store.ShowsEvent(rights, e) && (q.Job == "" || e.GetJob() == q.Job) && (len(q.Kinds) == 0 || slices.Contains(q.Kinds, e.GetKind())) {
@@ -141,7 +141,7 @@ func streamDigests(c *call, q eventParams) error {
 	defer s.startHeartbeats()()
 	for {
 		text, mayHaveLostRights, err := digests.Next(c.r.Context())
-		if err != nil || mayHaveLostRights && !c.api.Gate.keepsRights(c.r.Context(), c.who) || text != "" && s.write(text) != nil {
+		if err != nil || mayHaveLostRights && !c.api.Auth.keepsRights(c.r.Context(), c.who) || text != "" && s.write(text) != nil {
 			return nil
 		}
 	}

@@ -347,7 +347,7 @@ func TestClosedStreamsLeakNothing(t *testing.T) {
 						if current := member.listeners.Load(); current != 0 {
 							t.Fatalf("%d subscribers without a client", current)
 						}
-						if calls := len(a.Gate.active.calls); calls != 0 {
+						if calls := len(a.Auth.active.calls); calls != 0 {
 							t.Fatalf("%d calls are active without a client", calls)
 						}
 					}

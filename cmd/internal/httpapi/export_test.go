@@ -22,16 +22,16 @@ var Document = sync.OnceValue(func() *huma.OpenAPI { return document("test") })
 
 // UnderWay returns the number of calls in progress.
 func (a *API) UnderWay() int {
-	a.Gate.active.mu.Lock()
-	defer a.Gate.active.mu.Unlock()
-	return len(a.Gate.active.calls)
+	a.Auth.active.mu.Lock()
+	defer a.Auth.active.mu.Unlock()
+	return len(a.Auth.active.calls)
 }
 
 // Guessers returns the number of addresses that are tracked for wrong tokens.
 func (a *API) Guessers() int {
-	a.Gate.guesses.wrong.mu.Lock()
-	defer a.Gate.guesses.wrong.mu.Unlock()
-	return len(a.Gate.guesses.wrong.clients)
+	a.Auth.guesses.wrong.mu.Lock()
+	defer a.Auth.guesses.wrong.mu.Unlock()
+	return len(a.Auth.guesses.wrong.clients)
 }
 
 // AuditActions maps the id of each privileged operation to its audit action, or to "" if it has none.
@@ -77,7 +77,7 @@ func ResponseTypes() (all []reflect.Type) {
 
 // CookieUntil returns the session cookie for a token, expiry and host.
 func (a *API) CookieUntil(t auth.Token, host string, until time.Time) string {
-	cookie := a.Gate.sessions.cookie(&http.Request{Host: host}, caller{Caller: gateway.Caller{Name: t.Name}, token: t.Hash, until: until}, overPlaintext)
+	cookie := a.Auth.sessions.cookie(&http.Request{Host: host}, caller{Caller: gateway.Caller{Name: t.Name}, token: t.Hash, until: until}, overPlaintext)
 	return cookie.Name + "=" + cookie.Value
 }
 
@@ -99,5 +99,5 @@ func (a *API) CreateLogin(token, person string, groups []string, until time.Time
 
 // ExpiredPass returns an exchanged token whose time is over.
 func (a *API) ExpiredPass() string {
-	return a.Gate.sessions.sealPass(pass{Name: "old", Expires: time.Now()})
+	return a.Auth.sessions.sealPass(pass{Name: "old", Expires: time.Now()})
 }

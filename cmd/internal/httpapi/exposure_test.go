@@ -38,7 +38,7 @@ func TestTheAuditLogNamesTheClientBehindAProxy(t *testing.T) {
 			t.Errorf("%s: from %q, want %q", header, got, want)
 		}
 	}
-	w.a.api.Gate.SetTrustedProxies(nil)
+	w.a.api.Auth.SetTrustedProxies(nil)
 	if got := from("203.0.113.7"); got != "127.0.0.1, which claims 203.0.113.7" {
 		t.Errorf("through an untrusted proxy: from %q", got)
 	}

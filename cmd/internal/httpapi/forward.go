@@ -32,7 +32,7 @@ func forward(c *call, member, why string) error {
 		Transport:     c.api.backend.RoundTripper(member),
 		FlushInterval: -1, // send events immediately
 		ModifyResponse: func(r *http.Response) error {
-			if removeOwnHeaders(r.Header); r.Header.Get("Cache-Control") == "no-store" { // stricter than what the gate has set
+			if removeOwnHeaders(r.Header); r.Header.Get("Cache-Control") == "no-store" { // stricter than what this member has set
 				c.w.Header().Del("Cache-Control")
 			}
 			return nil

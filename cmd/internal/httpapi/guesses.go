@@ -47,10 +47,10 @@ func (g *guesses) wait(c *call, token auth.Hash) error {
 	if limit == nil || g.has(tokenUse{from, token}) {
 		return nil
 	}
-	turn := limit.Reserve()
-	delay := turn.Delay()
+	reservation := limit.Reserve()
+	delay := reservation.Delay()
 	if delay > guessWait {
-		turn.Cancel()
+		reservation.Cancel()
 		c.w.Header().Set("Retry-After", "5")
 		return statusError(http.StatusTooManyRequests, "too many unknown tokens from %s", from)
 	}

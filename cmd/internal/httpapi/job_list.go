@@ -120,15 +120,15 @@ func listJobs(c *call, q jobListParams) error {
 	return out.end()
 }
 
-// jobsPerTurn is how many jobs are encoded before other goroutines get the processor: a tenth of a millisecond. Go would
+// jobsPerYield is how many jobs are encoded before other goroutines get the processor: a tenth of a millisecond. Go would
 // take it away after ten, and a start would wait that long at each actor.
-const jobsPerTurn = 25
+const jobsPerYield = 25
 
 // encodeJobs returns some jobs as a JSON list.
 func encodeJobs(page []*orrerypb.JobView, encode func([]byte, *orrerypb.JobView) []byte) []byte {
 	text := make([]byte, 0, len(page)*jobBytes)
 	for i, v := range page {
-		if text = encode(append(text, ','), v); i%jobsPerTurn == jobsPerTurn-1 {
+		if text = encode(append(text, ','), v); i%jobsPerYield == jobsPerYield-1 {
 			runtime.Gosched()
 		}
 	}

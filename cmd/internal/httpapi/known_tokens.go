@@ -63,16 +63,16 @@ func (k *knownTokens) markUsed(id uint64, noting bool) bool {
 
 // lookUp returns the caller that has a token or login of the state, even an expired one, or the zero value. With
 // latest, it asks the leader about one that the local state lacks, which may be a moment old.
-func (g *Gate) lookUp(ctx context.Context, hash auth.Hash, latest bool) (caller, error) {
-	who, ok := g.known.get(hash)
-	if ok || g.noCluster {
+func (a *Authenticator) lookUp(ctx context.Context, hash auth.Hash, latest bool) (caller, error) {
+	who, ok := a.known.get(hash)
+	if ok || a.noCluster {
 		return who, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, gateway.ElectionWait)
 	defer cancel()
 	asked := time.Now()
-	token, grants, err := g.gateway.AsMember(ctx).Identify(hash[:], latest)
-	if err != nil && g.scoped.Load() { // without scopes, it is far more likely to be wrong
+	token, grants, err := a.gateway.AsMember(ctx).Identify(hash[:], latest)
+	if err != nil && a.scoped.Load() { // without scopes, it is far more likely to be wrong
 		return who, errCannotVerify
 	} else if token == nil {
 		return who, nil
@@ -84,17 +84,17 @@ func (g *Gate) lookUp(ctx context.Context, hash auth.Hash, latest bool) (caller,
 	if token.GetScope() == "" {
 		who.Way, who.Person = store.WayLogin, token.GetAuthor().GetPerson()
 	}
-	if !g.backend.Self().Server {
-		g.known.put(who, asked)
+	if !a.backend.Self().Server {
+		a.known.put(who, asked)
 	}
-	if time.Since(wire.Time(token.GetUsedNs())) >= 24*time.Hour && time.Now().Before(who.expires) && !g.known.markUsed(who.ID, true) {
-		go g.noteUse(who.ID)
+	if time.Since(wire.Time(token.GetUsedNs())) >= 24*time.Hour && time.Now().Before(who.expires) && !a.known.markUsed(who.ID, true) {
+		go a.noteUse(who.ID)
 	}
 	return who, nil
 }
 
 // noteUse records that a token was used today. If that fails, a later request tries again.
-func (g *Gate) noteUse(id uint64) {
-	_ = g.gateway.AsMember(context.Background()).NoteTokenUse(id)
-	time.AfterFunc(time.Minute, func() { g.known.markUsed(id, false) }) // the leader's day may begin later
+func (a *Authenticator) noteUse(id uint64) {
+	_ = a.gateway.AsMember(context.Background()).NoteTokenUse(id)
+	time.AfterFunc(time.Minute, func() { a.known.markUsed(id, false) }) // the leader's day may begin later
 }

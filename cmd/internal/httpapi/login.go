@@ -61,11 +61,11 @@ type logins struct {
 }
 
 // SetProvider lets people log in at a provider, each for the given time. url is that of the API as browsers see it.
-func (g *Gate) SetProvider(p *login.Provider, url string, lasts time.Duration) {
+func (a *Authenticator) SetProvider(p *login.Provider, url string, lasts time.Duration) {
 	if warning := p.Warning(); warning != "" {
-		g.log.Warn(warning)
+		a.log.Warn(warning)
 	}
-	g.logins.Store(&logins{p, strings.TrimRight(url, "/"), lasts, newRates(loginsPerSecond, loginBurst)})
+	a.logins.Store(&logins{p, strings.TrimRight(url, "/"), lasts, newRates(loginsPerSecond, loginBurst)})
 }
 
 const (
@@ -98,7 +98,7 @@ func flowCookie(state string) string { return fmt.Sprintf("orrery-flow-%.8s", st
 func showProvider(c *call) error {
 	c.w.Header().Set("Cache-Control", "no-store")
 	var shown api.Provider
-	if l := c.api.Gate.logins.Load(); l != nil {
+	if l := c.api.Auth.logins.Load(); l != nil {
 		shown.Name, shown.URL = l.provider.Name(), l.url+"/ui/"
 		l.takeCookie(c, refusalCookie, &shown.Refused)
 	}
@@ -108,7 +108,7 @@ func showProvider(c *call) error {
 // admitLogin returns the provider, unless there is none or the client calls it too often.
 func admitLogin(c *call) (*logins, error) {
 	c.w.Header().Set("Cache-Control", "no-store")
-	l := c.api.Gate.logins.Load()
+	l := c.api.Auth.logins.Load()
 	if l == nil {
 		return nil, orrery.Errorf(orrery.NotFound, "this member has no identity provider: set oidc-issuer on all members that browsers reach")
 	}
@@ -124,7 +124,7 @@ func beginLogin(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.api.Gate.sameSite(c.r); err != nil {
+	if err := c.api.Auth.sameSite(c.r); err != nil {
 		return err
 	}
 	pending := pendingLogin{Flow: login.NewFlow()}
@@ -166,7 +166,7 @@ func finishLogin(c *call, q callbackParams) error {
 		c.errorText = err.Error()
 		l.putCookie(c, refusalCookie, text.Shorten(c.errorText, maxRefusal), time.Minute)
 	case pending.Challenge == "":
-		c.setCookie(c.api.Gate.sessions.cookie(c.r, c.who, markOf(l.url)))
+		c.setCookie(c.api.Auth.sessions.cookie(c.r, c.who, markOf(l.url)))
 	case pending.Port != 0:
 		next = fmt.Sprintf("http://127.0.0.1:%d/?code=%s", pending.Port, half)
 	default:
@@ -189,7 +189,7 @@ func admitPerson(c *call, l *logins, pending pendingLogin) (half string, err err
 	if person, err = fitGroups(c, person); err != nil {
 		return "", err
 	}
-	who, err := c.api.Gate.withGrants(c.r.Context(), callerFor(person))
+	who, err := c.api.Auth.withGrants(c.r.Context(), callerFor(person))
 	if err != nil {
 		return "", err
 	} else if len(who.Rights) == 0 { // strangers would only fill the table of tokens

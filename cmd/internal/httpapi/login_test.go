@@ -41,7 +41,7 @@ func newOffice(t *testing.T) *office {
 	o.jar, _ = cookiejar.New(nil)
 	cfg := sso.Config{Issuer: o.provider.Issuer(), ClientID: o.provider.ClientID, ClientSecret: o.provider.ClientSecret, Callback: external + "/v1/callback", GroupsClaim: "groups"}
 	for _, m := range []*member{w.a, w.b} {
-		m.api.Gate.SetProvider(sso.New(cfg, network.System()), external+"/", time.Hour)
+		m.api.Auth.SetProvider(sso.New(cfg, network.System()), external+"/", time.Hour)
 	}
 	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["any"], "write": ["shop-devs"], "read": ["Guest@example.com"]}`, "Authorization: Bearer of the admin").want(200, "")
 	return o

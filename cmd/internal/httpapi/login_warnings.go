@@ -14,12 +14,11 @@ func (c *call) withLoginWarnings(s api.Status) api.Status {
 	if c.who.Forwarded || !c.who.IsAdmin() {
 		return s
 	}
-	g := c.api.Gate
 	s.Warnings = slices.Clip(s.Warnings)
-	if l := g.logins.Load(); l != nil && l.provider.Warning() != "" {
+	if l := c.api.Auth.logins.Load(); l != nil && l.provider.Warning() != "" {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("member %s: %s", c.api.self, l.provider.Warning()))
 	}
-	if g.vouching.Identity == "" && c.hasProxyToken() {
+	if c.api.Auth.vouching.Identity == "" && c.hasProxyToken() {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("member %s splits a proxy's %s at commas, so a group named a,b counts as the groups a and b: "+
 			"set proxy-identity to %s, or to %s if nobody can give a group such a name", c.api.self, headerGroups, IdentityIDToken, IdentityHeaders))
 	}
@@ -28,10 +27,10 @@ func (c *call) withLoginWarnings(s api.Status) api.Status {
 
 // hasProxyToken reports whether the configuration or the state has a token of the role proxy.
 func (c *call) hasProxyToken() bool {
-	if slices.ContainsFunc(*c.api.Gate.tokens.Load(), func(t auth.Token) bool { return t.Proxy }) {
+	if slices.ContainsFunc(*c.api.Auth.tokens.Load(), func(t auth.Token) bool { return t.Proxy }) {
 		return true
 	}
-	if !c.api.Gate.scoped.Load() { // people have no roles
+	if !c.api.Auth.scoped.Load() { // people have no roles
 		return false
 	}
 	tokens, _ := c.client().Tokens() // the status reports a failure

@@ -12,36 +12,36 @@ import (
 
 // sameSite rejects cross-site requests and DNS rebinding, by which a web page could use a browser's access to this
 // API to run commands.
-func (g *Gate) sameSite(r *http.Request) error {
-	if err := g.crossOrigin.Check(r); err != nil {
+func (a *Authenticator) sameSite(r *http.Request) error {
+	if err := a.crossOrigin.Check(r); err != nil {
 		return statusError(http.StatusForbidden, "request from another origin, which cors-origin does not allow: %v", err)
 	}
 	host := auth.HostOf(r.Host)
-	if g.isOwnHost(host) {
+	if a.isOwnHost(host) {
 		return nil
 	}
 	err := statusError(http.StatusForbidden, "host %q: expected an IP address, localhost, a member's name or a configured name: http-hosts: [%s]. "+
 		"This protects the API from DNS rebinding", host, host)
-	if g.hostWarnings.Allow() {
-		g.log.Warn("request refused: unknown host name", "host", host, "from", r.RemoteAddr, "error", err)
+	if a.hostWarnings.Allow() {
+		a.log.Warn("request refused: unknown host name", "host", host, "from", r.RemoteAddr, "error", err)
 	}
 	return err
 }
 
 // isOwnHost reports whether a host name belongs to this cluster. Otherwise an attacker could point their own name
 // at this API after the browser has loaded their page (DNS rebinding).
-func (g *Gate) isOwnHost(host string) bool {
+func (a *Authenticator) isOwnHost(host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	if _, err := netip.ParseAddr(host); err == nil || host == "" || host == "localhost" || strings.HasSuffix(host, ".localhost") {
 		return true
 	}
-	for _, pattern := range *g.hosts.Load() {
+	for _, pattern := range *a.hosts.Load() {
 		domain, any := strings.CutPrefix(pattern, "*")
 		if host == pattern || any && strings.HasSuffix(host, domain) {
 			return true
 		}
 	}
-	for _, m := range g.backend.Members() {
+	for _, m := range a.backend.Members() {
 		if m.Remote == nil && strings.EqualFold(m.Name, host) { // a remote worker may call itself anything
 			return true
 		}
@@ -51,12 +51,12 @@ func (g *Gate) isOwnHost(host string) bool {
 
 // SetHosts replaces the accepted host names, in addition to addresses and names of members. See [auth.CheckHost]
 // for the format.
-func (g *Gate) SetHosts(hosts []string) {
+func (a *Authenticator) SetHosts(hosts []string) {
 	normalized := make([]string, len(hosts))
 	for i, host := range hosts {
 		normalized[i] = strings.ToLower(strings.TrimSuffix(host, "."))
 	}
-	g.hosts.Store(&normalized)
+	a.hosts.Store(&normalized)
 }
 
 // fromBrowser reports whether a request comes from a browser, which may add stored passwords to requests of
@@ -67,19 +67,19 @@ func fromBrowser(r *http.Request) bool {
 }
 
 // allOrigins reports whether pages of all origins are allowed, which requires tokens.
-func (g *Gate) allOrigins() bool {
-	return !g.isOpen() && slices.Contains(g.origins, "*")
+func (a *Authenticator) allOrigins() bool {
+	return !a.isOpen() && slices.Contains(a.origins, "*")
 }
 
 // cors adds the CORS headers for allowed origins. It handles preflight requests itself.
-func (g *Gate) cors(w http.ResponseWriter, r *http.Request) (answered bool) {
+func (a *Authenticator) cors(w http.ResponseWriter, r *http.Request) (answered bool) {
 	origin := r.Header.Get("Origin")
-	if len(g.origins) == 0 {
+	if len(a.origins) == 0 {
 		return false
 	}
 	h := w.Header()
 	h.Add("Vary", "Origin") // also without an Origin: a cache must not serve that response to another origin
-	if origin == "" || !g.allOrigins() && !slices.Contains(g.origins, origin) {
+	if origin == "" || !a.allOrigins() && !slices.Contains(a.origins, origin) {
 		return false
 	}
 	h.Set("Access-Control-Allow-Origin", origin)

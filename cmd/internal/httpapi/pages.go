@@ -72,7 +72,7 @@ func showStartPage(c *call) error {
 		return nil
 	}
 	name := "this machine"
-	if c.api.Gate.isOpen() {
+	if c.api.Auth.isOpen() {
 		if name = c.api.self; c.api.opts.NoCluster != nil {
 			return c.api.opts.NoCluster
 		}

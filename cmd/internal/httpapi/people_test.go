@@ -49,7 +49,7 @@ func TestARevokedProxyVouchesForNobody(t *testing.T) {
 	o.b.ends(onWorker)
 
 	events := o.b.listen("/v1/events", through("of the proxy")...)
-	o.b.api.Gate.SetTokens(tokens(t, auth.TokenLine("admin", "admin", "of the admin")))
+	o.b.api.Auth.SetTokens(tokens(t, auth.TokenLine("admin", "admin", "of the admin")))
 	o.b.ends(events)
 }
 
@@ -87,7 +87,7 @@ func TestStatusNamesWhatGivesStrangersARole(t *testing.T) {
 	w := newWorldOf(t, 6, func(o *httpapi.Options) { o.Tokens = tokens(t, auth.TokenLine("admin", "admin", "of the admin")) })
 	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["shop"], "admin": ["boss@example.com"]}`, byAdmin).want(200, "")
 	w.raise(store.Version)
-	w.b.api.Gate.SetProvider(sso.New(sso.Config{Issuer: "https://gitlab.com"}, networktest.NewMemory()), external, 0)
+	w.b.api.Auth.SetProvider(sso.New(sso.Config{Issuer: "https://gitlab.com"}, networktest.NewMemory()), external, 0)
 	w.b.ask("GET", "/v1/status", "", byAdmin).want(200, "any group of that name: write user:boss@example.com or group:boss@example.com").want(200, "member b: anyone can get an account at gitlab.com")
 	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["shop"], "admin": ["user:boss@example.com", "new@example.com"]}`, byAdmin).want(200, "")
 	if s := as[api.Status](w.a.ask("GET", "/v1/status", "", byAdmin)); strings.Contains(fmt.Sprint(s.Warnings), "@example.com") {

@@ -91,7 +91,7 @@ func sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (err error) 
 		return orrery.Errorf(code, "the ping is not confirmed: send it again") // the reason would name members
 	}
 	if p.UuidHash != "" {
-		c.api.Gate.guesses.record(c.r, auth.HashToken(p.UuidHash), err == nil)
+		c.api.Auth.guesses.record(c.r, auth.HashToken(p.UuidHash), err == nil)
 	}
 	return err
 }
@@ -101,16 +101,16 @@ func identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
 	switch {
 	case p.UuidHash != "":
 		c.who = withRole("", store.WayKey, orrery.RolePing)
-		return c.api.Gate.guesses.wait(c, auth.HashToken(p.UuidHash))
+		return c.api.Auth.guesses.wait(c, auth.HashToken(p.UuidHash))
 	case p.Name == "":
 		return orrery.Errorf(orrery.NotFound, "expected /ping/KEY/JOB or /ping/UUID")
-	case c.api.Gate.isOpen() && c.r.Header.Get("Sec-Fetch-Site") == "cross-site": // even a GET has effects
+	case c.api.Auth.isOpen() && c.r.Header.Get("Sec-Fetch-Site") == "cross-site": // even a GET has effects
 		return statusError(http.StatusForbidden, "pages of other sites cannot ping a cluster without tokens")
-	case c.api.Gate.isOpen():
+	case c.api.Auth.isOpen():
 		c.who = anonymous
-		return c.api.Gate.sameSite(c.r)
+		return c.api.Auth.sameSite(c.r)
 	}
-	who, err := c.api.Gate.findToken(c, key)
+	who, err := c.api.Auth.findToken(c, key)
 	if c.who = who; err == nil && len(who.Rights.Where(orrery.RoleRead)) > 0 {
 		return statusError(http.StatusForbidden, "token %q is not for pings: addresses end up in logs, so the key must have the role ping and no other", who.Name)
 	}

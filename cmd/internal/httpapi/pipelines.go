@@ -71,7 +71,7 @@ func exchangeToken(c *call) error {
 	if c.logSession("exchange_token"); err != nil {
 		return err
 	}
-	return c.json(http.StatusOK, api.Exchanged{Token: c.api.Gate.sessions.sealPass(p), Name: p.Name, ExpiresAt: p.Expires, ExpiresIn: int(passLasts.Seconds())})
+	return c.json(http.StatusOK, api.Exchanged{Token: c.api.Auth.sessions.sealPass(p), Name: p.Name, ExpiresAt: p.Expires, ExpiresIn: int(passLasts.Seconds())})
 }
 
 // admitRun returns the pass for an ID token. It connects to no issuer that a scope does not name. Errors quote the token's
@@ -143,14 +143,14 @@ func (s sessions) openPass(token string) (p pass, ok bool) {
 }
 
 // holderOf returns the caller that has a pass.
-func (g *Gate) holderOf(c *call, p pass) (caller, error) {
+func (a *Authenticator) holderOf(c *call, p pass) (caller, error) {
 	if !time.Now().Before(p.Expires) {
 		return caller{}, c.challenge(fmt.Sprintf("the token of %s expired at %s: exchange an ID token again", p.Name, p.Expires.Format(time.RFC3339)))
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), gateway.ElectionWait)
 	defer cancel()
 	who := caller{Caller: gateway.Caller{Name: p.Name, Way: store.WayPipeline, Pipelines: p.Pipelines}, expires: p.Expires}
-	grants, err := g.gateway.AsMember(ctx).GrantsOf(who.Caller)
+	grants, err := a.gateway.AsMember(ctx).GrantsOf(who.Caller)
 	switch {
 	case orrery.CodeOf(err) == orrery.Forbidden:
 		return caller{}, c.challenge(err.Error())

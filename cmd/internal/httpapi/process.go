@@ -77,8 +77,8 @@ func showLiveness(c *call) error { return sendHealth(c, http.StatusOK, c.api.rep
 // sendHealth omits the details for unknown callers: they name members and addresses. A wrong token is no error, since
 // probes must keep working.
 func sendHealth(c *call, status int, h api.Health) error {
-	if !c.api.Gate.isOpen() && !c.who.Forwarded {
-		if _, err := c.api.Gate.authenticate(c); err == nil {
+	if !c.api.Auth.isOpen() && !c.who.Forwarded {
+		if _, err := c.api.Auth.authenticate(c); err == nil {
 			c.w.Header().Set(headerMember, c.api.self)
 		} else {
 			c.w.Header().Del("WWW-Authenticate")

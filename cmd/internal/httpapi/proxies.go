@@ -11,13 +11,13 @@ import (
 )
 
 // SetTrustedProxies replaces the networks whose X-Forwarded-For is believed.
-func (g *Gate) SetTrustedProxies(networks []netip.Prefix) { g.proxies.Store(&networks) }
+func (a *Authenticator) SetTrustedProxies(networks []netip.Prefix) { a.proxies.Store(&networks) }
 
 type fromKey struct{}
 
 // resolveClient returns the request with the client's address as its RemoteAddr: the last one in X-Forwarded-For that
 // a trusted proxy added. What an untrusted peer claims only appears in the audit log.
-func (g *Gate) resolveClient(r *http.Request) *http.Request {
+func (a *Authenticator) resolveClient(r *http.Request) *http.Request {
 	header := strings.Join(r.Header.Values("X-Forwarded-For"), ",")
 	peer, err := netip.ParseAddr(auth.HostOf(r.RemoteAddr))
 	if header == "" || err != nil {
@@ -29,7 +29,7 @@ func (g *Gate) resolveClient(r *http.Request) *http.Request {
 		if err != nil {
 			break
 		}
-		if !slices.ContainsFunc(*g.proxies.Load(), func(p netip.Prefix) bool { return p.Contains(client.Unmap().WithZone("")) }) {
+		if !slices.ContainsFunc(*a.proxies.Load(), func(p netip.Prefix) bool { return p.Contains(client.Unmap().WithZone("")) }) {
 			claim = ", which claims " + next.WithZone("").String()
 			break
 		}

@@ -153,8 +153,8 @@ func TestTheNameOfAPauseBlocksNoOtherScope(t *testing.T) {
 		w.a.ask("PUT", "/v1/pauses/"+name, "{jobs: [ledger]}", w.shop).want(200, "")
 	}
 	before := w.a.ask("GET", "/v1/pauses", "", w.shop).body
-	const ledger = `{name: ledger, scope: %s, schedule: "0 3 1 1 *", command: "%s", pause_after: 1}`
-	w.apply(fmt.Sprintf(ledger, "billing", "false"))
+	const definition = `{name: ledger, scope: %s, schedule: "0 3 1 1 *", command: "%s", pause_after: 1}`
+	w.apply(fmt.Sprintf(definition, "billing", "false"))
 
 	fail := func(key string) {
 		w.a.ask("POST", "/v1/jobs/ledger/bookings?key="+key, "", w.billing).want(200, "")
@@ -162,7 +162,7 @@ func TestTheNameOfAPauseBlocksNoOtherScope(t *testing.T) {
 	}
 	fail("first")
 	w.await("/v1/attention", `"kind":"paused"`)
-	w.apply(fmt.Sprintf(ledger, "billing", "true"))
+	w.apply(fmt.Sprintf(definition, "billing", "true"))
 	w.run("ledger", "?wait=1m")
 	w.a.ask("GET", "/v1/pauses/failing-ledger-3", "", boss).want(404, "")
 
@@ -176,9 +176,9 @@ func TestTheNameOfAPauseBlocksNoOtherScope(t *testing.T) {
 		t.Errorf("the shop's pauses were %s, and are %s", before, after)
 	}
 
-	w.apply(fmt.Sprintf(ledger, "billing", "false"))
+	w.apply(fmt.Sprintf(definition, "billing", "false"))
 	fail("second")
-	w.apply(fmt.Sprintf(ledger, "shop", "false"))
+	w.apply(fmt.Sprintf(definition, "shop", "false"))
 	w.a.ask("GET", "/v1/pauses/failing-ledger-3", "", boss).want(404, "")
 }
 

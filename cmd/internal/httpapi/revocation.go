@@ -20,10 +20,10 @@ type activeCalls struct {
 
 // track makes the call's context end when the caller's rights are revoked or expire. The caller must call done at
 // the end.
-func (g *Gate) track(c *call) (done func()) {
+func (a *Authenticator) track(c *call) (done func()) {
 	ctx, cancel := context.WithCancel(c.r.Context())
 	c.r = c.r.WithContext(ctx)
-	u := &g.active
+	u := &a.active
 	u.mu.Lock()
 	u.calls[c] = cancel
 	u.mu.Unlock()
@@ -37,7 +37,7 @@ func (g *Gate) track(c *call) (done func()) {
 	stopChecks := func() bool { return true }
 	if who.FromState() {
 		stopChecks = time.AfterFunc(rememberFor, func() { // few calls last that long
-			for g.keepsRights(ctx, who) {
+			for a.keepsRights(ctx, who) {
 				select {
 				case <-time.After(rememberFor):
 				case <-ctx.Done():
@@ -66,11 +66,11 @@ func earliest(a, b time.Time) time.Time {
 }
 
 // keepsRights reports whether the state still gives a caller all its rights, or cannot be asked.
-func (g *Gate) keepsRights(ctx context.Context, who caller) bool {
+func (a *Authenticator) keepsRights(ctx context.Context, who caller) bool {
 	if !who.FromState() {
 		return true
 	}
-	grants, err := g.gateway.AsMember(ctx).GrantsOf(who.Caller)
+	grants, err := a.gateway.AsMember(ctx).GrantsOf(who.Caller)
 	if err != nil {
 		return orrery.CodeOf(err) != orrery.Forbidden
 	}
@@ -83,10 +83,10 @@ func (g *Gate) keepsRights(ctx context.Context, who caller) bool {
 	return true
 }
 
-func (g *Gate) endUnauthorized() {
-	g.active.mu.Lock()
-	defer g.active.mu.Unlock()
-	for c, cancel := range g.active.calls {
+func (a *Authenticator) endUnauthorized() {
+	a.active.mu.Lock()
+	defer a.active.mu.Unlock()
+	for c, cancel := range a.active.calls {
 		if !c.stillAuthorized() {
 			c.revoke(cancel)
 		}
@@ -104,12 +104,12 @@ func (c *call) stillAuthorized() bool {
 	case c.op.needs == public || c.who.Forwarded:
 		return true
 	case c.who.Way == store.WayAnonymous:
-		return c.api.Gate.isOpen()
+		return c.api.Auth.isOpen()
 	case c.who.voucher != auth.Hash{}:
-		t, ok := auth.Match(*c.api.Gate.tokens.Load(), c.who.voucher)
+		t, ok := auth.Match(*c.api.Auth.tokens.Load(), c.who.voucher)
 		return ok && t.Proxy
 	}
-	t, ok := auth.Match(*c.api.Gate.tokens.Load(), c.who.token)
+	t, ok := auth.Match(*c.api.Auth.tokens.Load(), c.who.token)
 	return c.who.Way != store.WayConfiguration || ok && t.Role >= c.who.Rights[orrery.AllScopes]
 }
 

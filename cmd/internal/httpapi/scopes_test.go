@@ -179,13 +179,13 @@ func TestNobodyIsAnonymousOnceAScopeIsDefined(t *testing.T) {
 	w := newWorld(t)
 	w.b.ask("PUT", "/v1/scopes/shop", "run_as: any").want(403, "add an api-token")
 	w.b.ask("POST", "/v1/tokens", `{"name":"ci","role":"admin"}`).want(403, "add an api-token")
-	w.a.api.Gate.SetTokens(tokens(t, auth.TokenLine("boss", "admin", secret+"admin")))
+	w.a.api.Auth.SetTokens(tokens(t, auth.TokenLine("boss", "admin", secret+"admin")))
 	w.a.ask("PUT", "/v1/scopes/shop", "run_as: any", boss).want(200, "")
 	for _, call := range []string{"GET /v1/jobs", "POST /v1/leave", "POST /v1/pause"} { // before b has heard of it
 		method, path, _ := strings.Cut(call, " ")
 		w.b.ask(method, path, "").want(403, "every request needs a token")
 	}
-	w.b.api.Gate.SetScoped(true)
+	w.b.api.Auth.SetScoped(true)
 	w.b.ask("GET", "/debug/pprof/", "").want(401, "no token")
 	token := as[api.Token](w.a.ask("POST", "/v1/tokens", `{"name":"ci","role":"read","scope":"shop"}`, boss).want(201, "")).Token
 	w.b.ask("GET", "/v1/jobs", "", bearer(token)).want(200, "[]")

@@ -17,10 +17,10 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for _, name := range []string{headerCaller, headerWho, headerScope} {
 		r.Header.Del(name) // only members may send these
 	}
-	if a.Gate.isOpen() {
+	if a.Auth.isOpen() {
 		w.Header().Set(headerMember, a.self)
 	}
-	a.serve(w, a.Gate.resolveClient(r))
+	a.serve(w, a.Auth.resolveClient(r))
 }
 
 // Members handles requests forwarded by other members. It trusts their claims about the caller and must not
@@ -49,7 +49,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("X-Content-Type-Options", "nosniff")           // browsers must not interpret job output as a page
 	h.Set("Cross-Origin-Resource-Policy", "same-origin") // nor may other sites embed it
-	if a.Gate.cors(w, r) {
+	if a.Auth.cors(w, r) {
 		return
 	}
 	if path := r.URL.Path; len(path) > 1 && strings.HasSuffix(path, "/") && !strings.HasSuffix(path, "//") {
@@ -85,7 +85,7 @@ func (a *API) handle(op operation) http.Handler {
 			defer func() { c.logAfter(time.Since(start)) }() // also if the connection is aborted
 		}
 		if err == nil {
-			defer a.Gate.track(c)()
+			defer a.Auth.track(c)()
 			err = c.checkRevoked(a.dispatch(c))
 			c.noteOldClient(err)
 		}
@@ -135,9 +135,9 @@ func (c *call) isLongRunning() bool {
 
 // admit authenticates a request and applies the limits on rate and size.
 func (a *API) admit(c *call) error {
-	identify := a.Gate.identify
+	identify := a.Auth.identify
 	if c.op.takesCalls {
-		identify = a.Gate.identifyCaller
+		identify = a.Auth.identifyCaller
 	}
 	if err := identify(c); err != nil {
 		return err

@@ -43,7 +43,7 @@ var sessionRoutes = []operation{{
 
 // logIn exchanges a valid token for a cookie. It is recorded in the audit log.
 func logIn(c *call) error {
-	err := c.api.Gate.sameSite(c.r)
+	err := c.api.Auth.sameSite(c.r)
 	if err == nil {
 		err = checkLogin(c)
 	}
@@ -55,7 +55,7 @@ func logIn(c *call) error {
 		return err
 	}
 	if c.who.token != (auth.Hash{}) {
-		c.setCookie(c.api.Gate.sessions.create(c.r, c.who))
+		c.setCookie(c.api.Auth.sessions.create(c.r, c.who))
 	}
 	return showSession(c)
 }
@@ -66,7 +66,7 @@ func checkLogin(c *call) error {
 	if err := c.decodeBody(&sent); err != nil {
 		return err
 	}
-	if c.api.Gate.isOpen() {
+	if c.api.Auth.isOpen() {
 		c.who = anonymous
 		return nil
 	}
@@ -77,7 +77,7 @@ func checkLogin(c *call) error {
 	if line, err := auth.ParseToken(token); err == nil {
 		return orrery.Invalidf("token: this is the configuration line of token %q: expected the token itself, also printed by orrery token create", line.Name)
 	}
-	who, err := c.api.Gate.findToken(c, token)
+	who, err := c.api.Auth.findToken(c, token)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func checkLogin(c *call) error {
 func showSession(c *call) error {
 	c.w.Header().Set("Cache-Control", "no-store")
 	s := api.Session{
-		Name: c.who.Name, Person: c.who.Person, Way: c.who.Way, LogoutURL: c.logoutURL(), Tokens: !c.api.Gate.isOpen(),
+		Name: c.who.Name, Person: c.who.Person, Way: c.who.Way, LogoutURL: c.logoutURL(), Tokens: !c.api.Auth.isOpen(),
 		Cookie: !c.who.until.IsZero(), ExpiresAt: earliest(c.who.until, c.who.expires).UTC().Truncate(time.Second),
 		Member: c.api.self, Clear: isPlaintext(c.r),
 	}
@@ -101,16 +101,16 @@ func showSession(c *call) error {
 // logOut ends a login, and deletes the cookie in the browser. The copy of a token's cookie stays
 // valid until it expires or the token is revoked.
 func logOut(c *call) error {
-	if err := c.api.Gate.sameSite(c.r); err != nil {
+	if err := c.api.Auth.sameSite(c.r); err != nil {
 		return err
 	}
 	var err error
 	if token, ambient := presentedToken(c.r); token != "" && !ambient {
-		if c.who, err = c.api.Gate.findToken(c, token); orrery.CodeOf(err) == orrery.Invalid {
+		if c.who, err = c.api.Auth.findToken(c, token); orrery.CodeOf(err) == orrery.Invalid {
 			err = nil // it has ended already
 		}
 	} else {
-		c.who, _, err = c.api.Gate.findSession(c.r)
+		c.who, _, err = c.api.Auth.findSession(c.r)
 	}
 	if err == nil && c.who.Way == store.WayLogin { // other callers have no login to end
 		_, err = c.client().RevokeToken(c.who.ID)
@@ -145,7 +145,7 @@ func addRoles(c *call, s *api.Session) {
 		s.Roles, highest = append(s.Roles, grant), max(highest, c.who.Rights[scope])
 	}
 	s.Scope = highest.String()
-	if c.api.opts.NoCluster == nil && (c.api.Gate.scoped.Load() || c.who.FromState()) {
+	if c.api.opts.NoCluster == nil && (c.api.Auth.scoped.Load() || c.who.FromState()) {
 		k, _ := c.client().Catalog() // without the state there is nothing to choose
 		s.Scopes = append(s.Scopes, k.ScopeNames()...)
 	}

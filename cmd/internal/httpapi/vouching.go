@@ -38,18 +38,18 @@ type Vouching struct {
 
 // behindProxy returns the person for whom a proxy calls. A request that names nobody is refused, or else a path that
 // the proxy leaves open would have the rights of its token.
-func (g *Gate) behindProxy(c *call, proxy caller) (caller, error) {
-	person, err := g.vouching.personIn(c.r.Header)
+func (a *Authenticator) behindProxy(c *call, proxy caller) (caller, error) {
+	person, err := a.vouching.personIn(c.r.Header)
 	if err != nil {
 		return caller{}, statusError(http.StatusUnauthorized, "token %q has the role proxy: %v", proxy.Name, err)
 	}
-	if err := g.sameSite(c.r); err != nil { // the proxy's own cookie accompanies the requests of any page
+	if err := a.sameSite(c.r); err != nil { // the proxy's own cookie accompanies the requests of any page
 		return caller{}, err
 	}
 	c.w.Header().Set("Cache-Control", "private, no-cache") // all people share the token
 	vouched := callerFor(person)
 	vouched.Proxy = proxy.ID
-	who, err := g.withGrants(c.r.Context(), vouched)
+	who, err := a.withGrants(c.r.Context(), vouched)
 	if who.expires = proxy.expires; proxy.ID == 0 {
 		who.voucher = proxy.token
 	}
@@ -93,9 +93,9 @@ func callerFor(p login.Person) gateway.Caller {
 }
 
 // withGrants adds the roles of a person whom a proxy or a provider has authenticated.
-func (g *Gate) withGrants(ctx context.Context, person gateway.Caller) (who caller, err error) {
+func (a *Authenticator) withGrants(ctx context.Context, person gateway.Caller) (who caller, err error) {
 	who.Caller = person
-	who.grants, err = g.gateway.AsMember(ctx).GrantsOf(person)
+	who.grants, err = a.gateway.AsMember(ctx).GrantsOf(person)
 	who.Rights = wire.ToRights(who.grants)
 	return who, err
 }

@@ -21,9 +21,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
-// Gate decides who calls the API, and ends calls whose rights are revoked. Its exported methods may be called while
-// requests are served.
-type Gate struct {
+// Authenticator identifies the callers of the API, and ends calls whose rights are revoked. Its exported methods may be
+// called while requests are served.
+type Authenticator struct {
 	backend   Backend
 	gateway   *gateway.Gateway
 	vault     *vault.Vault
@@ -48,47 +48,47 @@ type Gate struct {
 	hostWarnings *rate.Limiter // limits log lines about rejected host names
 }
 
-// newGate returns a gate that lacks only its gateway.
-func newGate(b Backend, o Options) *Gate {
-	g := &Gate{
+// newAuthenticator returns an Authenticator that lacks only its gateway.
+func newAuthenticator(b Backend, o Options) *Authenticator {
+	a := &Authenticator{
 		backend: b, vault: o.Vault, log: o.Log, noCluster: o.NoCluster != nil, vouching: o.Vouching,
 		known: knownTokens{used: map[uint64]bool{}}, sessions: newSessions(o.Key), active: activeCalls{calls: map[*call]context.CancelFunc{}},
 		guesses: newGuesses(), unverified: semaphore.NewWeighted(maxUnverified),
 		origins: o.CORSOrigins, crossOrigin: http.NewCrossOriginProtection(), hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
 	}
-	g.SetTokens(o.Tokens)
-	g.SetScoped(o.Scoped)
-	g.SetHosts(o.Hosts)
-	g.SetTrustedProxies(o.TrustedProxies)
+	a.SetTokens(o.Tokens)
+	a.SetScoped(o.Scoped)
+	a.SetHosts(o.Hosts)
+	a.SetTrustedProxies(o.TrustedProxies)
 	for _, origin := range o.CORSOrigins {
 		if origin != "*" {
-			_ = g.crossOrigin.AddTrustedOrigin(origin) // an invalid origin matches no page
+			_ = a.crossOrigin.AddTrustedOrigin(origin) // an invalid origin matches no page
 		}
 	}
-	return g
+	return a
 }
 
 // SetTokens replaces the tokens of the configuration. It ends the calls that the new tokens would not allow.
-func (g *Gate) SetTokens(tokens []auth.Token) {
-	g.tokens.Store(&tokens)
-	g.endUnauthorized()
+func (a *Authenticator) SetTokens(tokens []auth.Token) {
+	a.tokens.Store(&tokens)
+	a.endUnauthorized()
 }
 
 // SetScoped sets whether the cluster has defined a scope, so that nobody is anonymous. It is like SetTokens.
-func (g *Gate) SetScoped(scoped bool) {
-	g.scoped.Store(scoped)
-	g.endUnauthorized()
+func (a *Authenticator) SetScoped(scoped bool) {
+	a.scoped.Store(scoped)
+	a.endUnauthorized()
 }
 
 // isOpen reports whether the API needs no token. Otherwise only known callers learn the names and the troubles of members.
-func (g *Gate) isOpen() bool { return len(*g.tokens.Load()) == 0 && !g.scoped.Load() }
+func (a *Authenticator) isOpen() bool { return len(*a.tokens.Load()) == 0 && !a.scoped.Load() }
 
 // identify authenticates the caller, and checks that it can have what the operation needs.
-func (g *Gate) identify(c *call) (err error) {
+func (a *Authenticator) identify(c *call) (err error) {
 	who, forwarded := c.r.Context().Value(callerKey{}).(caller)
 	if !forwarded && c.op.needs != public {
-		if who, err = g.authenticate(c); who.proxy && err == nil {
-			who, err = g.behindProxy(c, who)
+		if who, err = a.authenticate(c); who.proxy && err == nil {
+			who, err = a.behindProxy(c, who)
 		}
 	}
 	if err != nil {
@@ -123,14 +123,14 @@ func (c *call) require(needs access) error {
 
 // authenticate identifies a caller by its token or session cookie. The cookie takes precedence over a password
 // that the browser may have added automatically, since that may be meant for a proxy.
-func (g *Gate) authenticate(c *call) (who caller, err error) {
-	if g.isOpen() {
-		return anonymous, g.sameSite(c.r)
+func (a *Authenticator) authenticate(c *call) (who caller, err error) {
+	if a.isOpen() {
+		return anonymous, a.sameSite(c.r)
 	}
 	presented, ambient := presentedToken(c.r)
 	if presented == "" || ambient {
-		if who, err = g.sessionCaller(c); err != nil || who.Name != "" {
-			return who, cmp.Or(err, g.sameSite(c.r))
+		if who, err = a.sessionCaller(c); err != nil || who.Name != "" {
+			return who, cmp.Or(err, a.sameSite(c.r))
 		}
 	}
 	if _, err := c.r.Cookie(cookieName(c.r)); err == nil && presented == "" {
@@ -139,15 +139,15 @@ func (g *Gate) authenticate(c *call) (who caller, err error) {
 	if presented == "" {
 		return caller{}, c.challenge("no token: expected the header Authorization: Bearer <token>, or basic authentication with the token as password")
 	}
-	if who, err = g.findToken(c, presented); err == nil && ambient {
-		err = g.sameSite(c.r)
+	if who, err = a.findToken(c, presented); err == nil && ambient {
+		err = a.sameSite(c.r)
 	}
 	return who, err
 }
 
 // findToken returns the caller that has a token of the configuration or of the state, a login, or a pass.
-func (g *Gate) findToken(c *call, presented string) (caller, error) {
-	who, err := g.findAnyToken(c, presented)
+func (a *Authenticator) findToken(c *call, presented string) (caller, error) {
+	who, err := a.findAnyToken(c, presented)
 	if who.worker {
 		return caller{}, orrery.Errorf(orrery.Forbidden, "the token %q only admits remote workers: put it in a worker's connect-token-file, and call the API with a token of another role", who.Name)
 	}
@@ -155,20 +155,20 @@ func (g *Gate) findToken(c *call, presented string) (caller, error) {
 }
 
 // findAnyToken is findToken that also accepts the token of remote workers.
-func (g *Gate) findAnyToken(c *call, presented string) (caller, error) {
-	if p, ok := g.sessions.openPass(presented); ok {
-		return g.holderOf(c, p)
+func (a *Authenticator) findAnyToken(c *call, presented string) (caller, error) {
+	if p, ok := a.sessions.openPass(presented); ok {
+		return a.holderOf(c, p)
 	}
 	hash := auth.HashToken(presented)
-	if err := g.guesses.wait(c, hash); err != nil {
+	if err := a.guesses.wait(c, hash); err != nil {
 		return caller{}, err
 	}
-	done := g.guesses.begin(c.r, hash)
-	who, err := g.callerWith(c.r.Context(), hash)
+	done := a.guesses.begin(c.r, hash)
+	who, err := a.callerWith(c.r.Context(), hash)
 	if done(err != nil); err != nil {
 		return who, err
 	}
-	g.guesses.record(c.r, hash, who.Name != "")
+	a.guesses.record(c.r, hash, who.Name != "")
 	switch {
 	case who.Name == "":
 		return who, c.challenge("this member does not know the token")
@@ -179,11 +179,11 @@ func (g *Gate) findAnyToken(c *call, presented string) (caller, error) {
 }
 
 // callerWith is findToken without its checks. The result has no name if the token is unknown.
-func (g *Gate) callerWith(ctx context.Context, hash auth.Hash) (caller, error) {
-	if t, ok := auth.Match(*g.tokens.Load(), hash); ok {
+func (a *Authenticator) callerWith(ctx context.Context, hash auth.Hash) (caller, error) {
+	if t, ok := auth.Match(*a.tokens.Load(), hash); ok {
 		return callerOf(t), nil
 	}
-	return g.lookUp(ctx, hash, true)
+	return a.lookUp(ctx, hash, true)
 }
 
 // presentedToken returns the token of a request. Dkron's clients send it as the password of basic authentication;
