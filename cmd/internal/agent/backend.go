@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -193,7 +194,7 @@ func (b backend) PlanRestore(ctx context.Context, r io.Reader) (store.Restoratio
 
 var errNoServer = orrery.Errorf(orrery.Unavailable, "this member is not a server")
 
-func (b backend) Spool() httpapi.Spool { return b.executor.Spool() }
+func (b backend) Spool() output.Spool { return b.executor.Spool() }
 
 func (b backend) Events(index uint64, nth uint32) (events <-chan *orrerypb.Event, all bool, stop func()) {
 	if b.state == nil {

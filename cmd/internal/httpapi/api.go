@@ -28,6 +28,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/digest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
@@ -65,7 +66,7 @@ type Options struct {
 	TestRun     TestRun      // nil: the member cannot start test runs
 	Key         []byte       // the cluster's secret, which makes session cookies valid on all members; nil: they are valid on this one only
 
-	ArchivedOutput ArchivedOutput // nil: the member cannot read output from the archive
+	ArchivedOutput output.OpenArchived // nil: the member cannot read output from the archive
 }
 
 // API serves HTTP requests.
@@ -83,6 +84,8 @@ type API struct {
 	agenda   *agenda.Agenda
 	planner  *plan.Planner
 	reporter *status.Reporter
+	outputs  *output.Reader
+	searcher *output.Searcher
 	digests  *digest.Feed
 	idTokens *idtoken.Verifier
 
@@ -97,8 +100,6 @@ type API struct {
 	longLists  *pool
 	testRuns   *pool
 	rehearsals rehearsals
-
-	longSearches chan struct{} // has an element for each
 
 	document func() ([]byte, error) // the OpenAPI document, created on first use
 }
@@ -116,8 +117,7 @@ func New(b Backend, o Options) *API {
 		Auth: newAuthenticator(b, o), backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(),
 		rates: newRates(o.Rate, 2*o.Rate), shares: shares{open: map[string]int{}}, rehearsals: newRehearsals(),
 		requests: newPool(maxRequests), longLists: newPool(maxLists), testRuns: newPool(maxTestRuns),
-		longSearches: make(chan struct{}, maxLongSearches),
-		document:     sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
+		document: sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
 	}
 	a.gateway = gateway.New(b, gateway.Options{Vault: o.Vault, RightsChanged: a.Auth.known.forget, OpenArchive: o.OpenArchive, LeaderMembers: peers{b}.members})
 	a.Auth.gateway = a.gateway
@@ -125,6 +125,8 @@ func New(b Backend, o Options) *API {
 	a.agenda = agenda.New()
 	a.planner = plan.New(plan.Options{Agenda: a.agenda, Withheld: variables, MaxYAML: o.MaxBody, Members: peers{b}.members, CheckReceivers: checkReceivers})
 	a.reporter = status.New(b, peers{b}, variables)
+	a.outputs = output.NewReader(b, peers{b}, o.ArchivedOutput)
+	a.searcher = output.NewSearcher()
 	a.digests = digest.New(b, digestEvent)
 	a.idTokens, a.exchanges = idtoken.NewVerifier(cmp.Or(o.Network, network.System())), newRates(exchangesPerSecond, exchangeBurst)
 	a.SetPages(o.Pages)

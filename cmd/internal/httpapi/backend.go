@@ -5,20 +5,27 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Backend is the member behind the API. Its errors have codes of package orrery.
-type Backend interface {
+// WorkerBackend is the remote worker behind a [WorkerHandler]. Its errors have codes of package orrery.
+type WorkerBackend interface {
 	status.Member
 
 	// Spool returns the output of attempts that ran on this member.
-	Spool() Spool
+	Spool() output.Spool
+
+	// Drain stops or resumes new work on this member. The setting survives restarts.
+	Drain(ctx context.Context, yes bool) error
+}
+
+// Backend is the member behind the API. Its errors have codes of package orrery.
+type Backend interface {
+	WorkerBackend // what every member can do
 
 	// Events subscribes to the events of the state. The channel is closed if the reader falls too far behind,
 	// or if the state is replaced. It is nil on members without a state.
@@ -38,8 +45,6 @@ type Backend interface {
 	// Join cancels a leave or makes this member rejoin. The error is Conflict if it neither left nor was
 	// leaving.
 	Join(context.Context) error
-	// Drain stops or resumes new work on this member. The setting survives restarts.
-	Drain(ctx context.Context, yes bool) error
 	// Remove removes a member that will not return.
 	Remove(ctx context.Context, member string) error
 
@@ -63,12 +68,4 @@ type Backend interface {
 
 	// SaveRecording writes the recording. If masked is set, it omits the commands and output of jobs.
 	SaveRecording(ctx context.Context, w io.Writer, masked bool) error
-}
-
-// Spool is [spool.Spool].
-type Spool interface {
-	Read(a orrery.AttemptID, stream spool.Stream, offset int64, each func(spool.Record) error) (spool.End, error)
-	Follow(ctx context.Context, a orrery.AttemptID, stream spool.Stream, offset int64, each func(spool.Record) error) (spool.End, error)
-	Tail(a orrery.AttemptID, stream spool.Stream, n int) ([]byte, error)
-	Text(a orrery.AttemptID, stream spool.Stream) (*spool.Text, error)
 }

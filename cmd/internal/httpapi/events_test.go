@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -106,7 +107,7 @@ type stored struct {
 	spool   string // an empty folder
 }
 
-func (s stored) Spool() Spool {
+func (s stored) Spool() output.Spool {
 	return spool.Open(s.spool, func(orrery.AttemptID) bool { return false })
 }
 

@@ -1,19 +1,15 @@
 package httpapi
 
 import (
-	"fmt"
-	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 var executionRoutes = []operation{{
@@ -146,7 +142,7 @@ func listExecutions(c *call, job string, q executionListParams) error {
 	}
 	since, err := runs.CompleteSince(client, page)
 	c.setCompleteSince(since)
-	fillOutputs(c, all, q.OutputLimit)
+	c.api.outputs.FillList(all, q.OutputLimit)
 	return c.replyList(all, total, err)
 }
 
@@ -172,14 +168,8 @@ func searchExecutions(c *call, filter runs.Filter, q executionListParams) error 
 		c.w.Header().Set(headerMore, strconv.FormatUint(list.More, 10))
 	}
 	c.setCompleteSince(list.CompleteSince)
-	fillOutputs(c, list.Executions, q.OutputLimit)
+	c.api.outputs.FillList(list.Executions, q.OutputLimit)
 	return c.reply(list.Executions, err)
-}
-
-func fillOutputs(c *call, all []api.Execution, limit int) {
-	runs.FillOutputs(all, limit, c.api.self, func(a orrery.AttemptID, stream spool.Stream, n int) ([]byte, error) {
-		return c.api.backend.Spool().Tail(a, stream, n)
-	})
 }
 
 func listBusy(c *call) error {
@@ -216,43 +206,14 @@ func getExecution(c *call, q executionParams) error {
 		return err
 	}
 	x := &parts[0]
-	if x.OutputTruncated {
-		var attempt *orrerypb.AttemptRecord
-		if !record.GetElsewhere() && part < len(record.GetSlots()) {
-			attempt = recordOf(record, runs.AttemptOf(x))
-		}
-		text, err := tailOf(c, x, attempt, q.OutputLimit)
-		if err != nil {
-			text, err = c.api.archivedTail(c.r.Context(), runs.AttemptOf(x), attempt, q.OutputLimit)
-		}
-		if err == nil {
-			runs.FillOutput(x, string(text), q.OutputLimit)
-		}
-	}
-	runs.TruncateOutput(x, q.OutputLimit)
+	c.api.outputs.Fill(c.client(), output.Part{Execution: record, Slot: part}, x, q.OutputLimit)
 	return c.json(http.StatusOK, x)
-}
-
-// tailOf returns the last n bytes of an output, read from the member that ran the execution. attempt may be nil.
-func tailOf(c *call, x *api.Execution, attempt *orrerypb.AttemptRecord, n int) (text []byte, err error) {
-	if attempt.GetAdmission() != 0 {
-		return (&remoteOutput{api: c.api, attempt: attempt}).tail(c.r.Context(), runs.AttemptOf(x), n)
-	}
-	if x.NodeName == c.api.self {
-		return c.api.backend.Spool().Tail(runs.AttemptOf(x), spool.Any, n)
-	}
-	path := fmt.Sprintf("/v1/jobs/%s/executions/%s/output?tail=%d&attempt=%d", url.PathEscape(x.JobName), url.PathEscape(x.ID), n, x.Attempt)
-	err = peers{c.api.backend}.read(c.client(), x.NodeName, path, func(body io.Reader) (err error) {
-		text, err = io.ReadAll(io.LimitReader(body, int64(n)))
-		return err
-	})
-	return text, err
 }
 
 // getParts returns all parts of an execution, or a single one, without naming the job in the path. Outputs are as in lists.
 func getParts(c *call, q executionParams) error {
 	parts, err := runs.Parts(c.client(), c.r.PathValue("id"))
-	fillOutputs(c, parts, q.OutputLimit)
+	c.api.outputs.FillList(parts, q.OutputLimit)
 	return c.reply(parts, err)
 }
 
@@ -266,6 +227,6 @@ type itemListParams struct {
 func listItems(c *call, q itemListParams) error {
 	all, err := runs.Items(c.client(), c.r.PathValue("id"), runs.ItemQuery{States: q.States, Text: q.Search})
 	page := all[:min(len(all), q.Limit)]
-	fillOutputs(c, page, q.OutputLimit)
+	c.api.outputs.FillList(page, q.OutputLimit)
 	return c.replyList(page, len(all), err)
 }

@@ -2,21 +2,15 @@ package httpapi
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 )
 
 var outputRoutes = []operation{{
@@ -43,8 +37,13 @@ type outputParams struct {
 	search *outputSearch // respond with its matches; nil: with the output
 }
 
-func (q outputParams) stream() spool.Stream {
-	switch q.Stream {
+func (q outputParams) query() output.Query {
+	return output.Query{Attempt: string(q.Attempt), Stream: parseStream(q.Stream), Tail: q.Tail}
+}
+
+// parseStream returns the stream with a name, or [spool.Any].
+func parseStream(name string) spool.Stream {
+	switch name {
 	case "stdout":
 		return spool.Stdout
 	case "stderr":
@@ -53,216 +52,66 @@ func (q outputParams) stream() spool.Stream {
 	return spool.Any
 }
 
-// showOutput returns the output of an attempt, or a range of it, from the member that ran it; with follow, as
-// server-sent events until the attempt ends. If that member is unreachable or no longer has the output, it
-// comes from the archive, or else is the end kept in the state, with a warning. If that is gone too, the status is 404.
+// showOutput responds with the output of an attempt or a range of it; with follow, as server-sent events.
 func showOutput(c *call, q outputParams) error {
-	record, slot, err := runs.Find(c.client(), c.r.PathValue("job"), c.r.PathValue("id"))
+	part, err := output.Find(c.client(), c.r.PathValue("job"), c.r.PathValue("id"))
 	if err != nil {
 		return err
-	}
-	if n := len(record.GetSlots()); n > 1 && api.HasItems(record) && !runs.NamesPart(c.r.PathValue("id")) {
-		return orrery.Invalidf("execution %d has %d items, each with its own output: expected one of %[1]d.0 to %[1]d.%[3]d", record.GetId(), n, n-1)
 	}
 	if q.Follow {
-		return followOutput(c, q, record, slot)
+		return followOutput(c, q, part)
 	}
-	attempt, id, err := q.attempt(record, slot)
-	if err != nil {
-		return err
-	}
-	if attempt == nil {
-		return serveOutput(c, q, memoryOutput{bytes.NewReader(nil)}) // it was skipped or is waiting
-	}
-	if record.GetElsewhere() {
-		return serveStored(c, q, attempt, errRemoved)
-	}
-	if attempt.GetAdmission() != 0 {
-		return (&remoteOutput{api: c.api, attempt: attempt}).serve(c, q, id)
-	}
-	if member := attempt.GetMember(); member != c.api.self {
-		err := forward(c, member, "the output is on "+member)
-		if orrery.CodeOf(err) == orrery.Unavailable {
-			return serveArchived(c, q, id, attempt, explainUnavailable(c.api.backend.Members(), member, err))
-		}
-		return err
-	}
-	return localOutput(c, q, id, attempt)
+	return c.api.outputs.Read(c.client(), part, q.query(), outputResponse{c, q})
 }
-
-// attempt returns the requested attempt, by default the latest, or nil if there is none.
-func (q outputParams) attempt(record *orrerypb.ExecutionRecord, slot int) (*orrerypb.AttemptRecord, orrery.AttemptID, error) {
-	id := orrery.AttemptID{Execution: orrery.ExecutionID(record.GetId()), Slot: slot}
-	if slot >= len(record.GetSlots()) {
-		return nil, id, nil
-	}
-	latest := int(record.GetSlots()[slot].GetN())
-	n, err := parseNumber("attempt", cmp.Or(string(q.Attempt), strconv.Itoa(latest)), latest)
-	if err != nil || n == 0 {
-		return nil, id, err
-	}
-	id.N = n
-	attempt := recordOf(record, id)
-	if attempt == nil {
-		first := record.GetSlots()[slot].GetAttempts()[0].GetN()
-		return nil, id, orrery.Errorf(orrery.NotFound, "attempt %d is no longer kept: the first that is kept is %d, the latest %d", n, first, latest)
-	}
-	return attempt, id, nil
-}
-
-// recordOf returns an attempt by its number, or nil if it is no longer kept: the state has only the latest ones.
-func recordOf(record *orrerypb.ExecutionRecord, id orrery.AttemptID) *orrerypb.AttemptRecord {
-	for _, attempt := range record.GetSlots()[id.Slot].GetAttempts() {
-		if int(attempt.GetN()) == id.N {
-			return attempt
-		}
-	}
-	return nil
-}
-
-// explainUnavailable explains why a member cannot provide an output.
-func explainUnavailable(members []api.Member, member string, err error) error {
-	for _, m := range members {
-		if m.Name == member && m.Status != api.MemberLeft && m.Remote == nil {
-			return err
-		}
-	}
-	return orrery.Errorf(orrery.NotFound, "the output was on %s, which is no longer a member", member)
-}
-
-// localOutput serves the output so far, or a range of it, from this member's spool.
-func localOutput(c *call, q outputParams, id orrery.AttemptID, attempt *orrerypb.AttemptRecord) error {
-	err := serveFile(c, q, c.api.backend.Spool(), id)
-	if orrery.CodeOf(err) == orrery.NotFound {
-		return serveArchived(c, q, id, attempt, errRemoved)
-	}
-	return err
-}
-
-// serveFile serves an output, or a range of it, from a spool. If that lacks it, nothing is sent and the error is NotFound.
-func serveFile(c *call, q outputParams, files Spool, id orrery.AttemptID) (err error) {
-	stream, tail := q.stream(), q.Tail
-	var text *spool.Text
-	var end []byte
-	if tail > 0 {
-		end, err = files.Tail(id, stream, tail)
-	} else {
-		text, err = files.Text(id, stream)
-	}
-	switch {
-	case err != nil:
-		return err
-	case tail > 0:
-		c.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		return c.send(http.StatusOK, end)
-	}
-	defer text.Close()
-	return serveOutput(c, q, text)
-}
-
-// errRemoved says that the output of an ended attempt has been deleted.
-var errRemoved = orrery.Errorf(orrery.NotFound, "the full output is no longer kept")
-
-// serveStored responds with the output kept in the state: all of a short output, or the end of a long one. If there
-// is none, it returns why.
-func serveStored(c *call, q outputParams, attempt *orrerypb.AttemptRecord, why error) error {
-	text, missing := storedOutput(attempt, why)
-	if missing != nil && len(text) == 0 {
-		return missing
-	}
-	if q.Tail > 0 {
-		text = text[max(0, len(text)-q.Tail):]
-	}
-	if missing != nil {
-		c.warn(missing.Error() + "; this is only its end, as stored by the cluster")
-	}
-	return serveOutput(c, q, memoryOutput{bytes.NewReader(text)})
-}
-
-// storedOutput returns the output kept in the state. attempt is nil if its record is gone. missing explains why the output
-// is incomplete; nil: it is complete.
-func storedOutput(attempt *orrerypb.AttemptRecord, why error) (text []byte, missing error) {
-	result := attempt.GetResult()
-	switch {
-	case attempt == nil:
-		return nil, why
-	case result != nil && !result.GetTruncated():
-		return result.GetOutput(), nil
-	case result == nil && attempt.GetEndedNs() == 0 && orrery.CodeOf(why) == orrery.NotFound:
-		return nil, nil // no output yet
-	}
-	return result.GetOutput(), why
-}
-
-// position is where to continue an output: an offset in its file and the number of bytes of
-// the stream to skip after it. Its text is a number, or two separated by a dash.
-type position struct{ offset, skip int64 }
-
-func (p position) String() string {
-	if p.skip == 0 {
-		return strconv.FormatInt(p.offset, 10)
-	}
-	return fmt.Sprintf("%d-%d", p.offset, p.skip)
-}
-
-func parsePosition(text string) (p position, err error) {
-	offset, skip, behind := strings.Cut(text, "-")
-	if p.offset, err = strconv.ParseInt(offset, 10, 64); err == nil && behind {
-		p.skip, err = strconv.ParseInt(skip, 10, 64)
-	}
-	if err != nil || p.offset < 0 || p.skip < 0 {
-		return p, orrery.Invalidf("Last-Event-ID, or after, %q: expected the id of an earlier event or the value of %s", text, headerFollow)
-	}
-	return p, nil
-}
-
-// outputSnapshot is a snapshot of a growing output. Position returns where to continue after the first at bytes.
-type outputSnapshot interface {
-	io.ReadSeeker
-	Size() int64
-	Position(at int64) (offset, skip int64)
-	Of() (spool.Stream, time.Time)
-}
-
-// memoryOutput is an output without a file.
-type memoryOutput struct{ *bytes.Reader }
-
-func (memoryOutput) Position(at int64) (offset, skip int64) { return 0, at }
-
-func (memoryOutput) Of() (stream spool.Stream, at time.Time) { return spool.Stdout, at }
 
 // notKeptPhrase is the only warning that members accept from a remote worker, so it must not change.
 const notKeptPhrase = "the end of the output was not kept: it was too long, or the disk was full"
 
-// serveOutput responds with an output or the requested range of it.
-func serveOutput(c *call, q outputParams, t outputSnapshot) error {
-	if text, is := t.(*spool.Text); is && text.Truncated() && (q.Records || q.search != nil) {
+// outputResponse implements [output.Response].
+type outputResponse struct {
+	c *call
+	q outputParams
+}
+
+// SendText responds with the text, the requested range of it, or the matches of a search.
+func (o outputResponse) SendText(text output.Text) error {
+	c, q := o.c, o.q
+	if text.Truncated() && (q.Records || q.search != nil) {
 		c.warn(notKeptPhrase)
 	}
 	if q.search != nil {
-		return q.search.serve(c, t)
+		return q.search.serve(c, text)
 	}
-	w := followable{slowWriter{c.w, c}, t}
+	w := followable{slowWriter{c.w, c}, text}
 	if q.Records {
 		c.w.Header().Set("Content-Type", recordLines)
-		http.ServeContent(&recordWriter{w}, c.r, "", time.Time{}, t)
+		http.ServeContent(&recordWriter{w}, c.r, "", time.Time{}, text)
 		return nil
 	}
 	c.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	http.ServeContent(&w, c.r, "", time.Time{}, t)
+	http.ServeContent(&w, c.r, "", time.Time{}, text)
 	return nil
+}
+
+func (o outputResponse) SendTail(end []byte) error {
+	o.c.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	return o.c.send(http.StatusOK, end)
+}
+
+func (o outputResponse) RelayMember(name string) error {
+	return forward(o.c, name, "the output is on "+name)
 }
 
 // followable adds the header that says where to continue after the response.
 type followable struct {
 	slowWriter
-	text outputSnapshot
+	text output.Text
 }
 
 func (w *followable) WriteHeader(status int) {
 	_, end := w.servedRange(status)
 	offset, skip := w.text.Position(end)
-	w.Header().Set(headerFollow, position{offset, skip}.String())
+	w.Header().Set(headerFollow, output.Position{Offset: offset, Skip: skip}.String())
 	w.slowWriter.WriteHeader(status)
 }
 
@@ -270,7 +119,8 @@ func (w *followable) WriteHeader(status int) {
 func (w *followable) servedRange(status int) (from, to int64) {
 	if status == http.StatusPartialContent {
 		var first, last int64
-		if n, _ := fmt.Sscanf(w.Header().Get("Content-Range"), "bytes %d-%d/", &first, &last); n == 2 { // otherwise there are several ranges
+		n, _ := fmt.Sscanf(w.Header().Get("Content-Range"), "bytes %d-%d/", &first, &last)
+		if n == 2 { // otherwise there are several ranges
 			return first, last + 1
 		}
 	}
@@ -311,7 +161,7 @@ func (w *recordWriter) Write(p []byte) (int, error) {
 		return w.followable.Write(p) // an error
 	}
 	stream, at := w.text.Of()
-	line, err := json.Marshal(outputEvent(stream, at, p))
+	line, err := json.Marshal(output.Event(stream, at, p))
 	if err == nil {
 		_, err = w.followable.Write(append(line, '\n'))
 	}
@@ -319,12 +169,4 @@ func (w *recordWriter) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return len(p), nil
-}
-
-func outputEvent(stream spool.Stream, at time.Time, text []byte) api.OutputEvent {
-	e := api.OutputEvent{Stream: stream.String(), At: at, Data: string(text)}
-	if !utf8.Valid(text) {
-		e.Raw = text
-	}
-	return e
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -37,13 +39,16 @@ func (l *liar) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: l.status, Status: "evil", Header: h, Body: io.NopCloser(strings.NewReader(l.body))}, nil
 }
 
-func (l *liar) output(admission uint64) *remoteOutput {
-	attempt := &orrerypb.AttemptRecord{Member: "w1", Admission: admission, EndedNs: 1, Result: &orrerypb.Result{Output: []byte("stored"), Truncated: true}}
-	return &remoteOutput{api: &API{backend: l}, attempt: attempt}
+func (l *liar) Self() gateway.Self { return gateway.Self{Name: "a"} }
+
+// endedOnWorker returns an attempt that has ended on w1, and of whose output the state has only the end.
+func endedOnWorker(admission uint64) *orrerypb.AttemptRecord {
+	result := &orrerypb.Result{Output: []byte("stored"), Truncated: true}
+	return &orrerypb.AttemptRecord{N: 1, Member: "w1", Admission: admission, EndedNs: 1, Result: result}
 }
 
 func TestAWorkerChoosesOnlyTheTextOfItsOutput(t *testing.T) {
-	search := outputParams{search: &outputSearch{regexp.MustCompile("a"), 1}}
+	search := outputParams{search: &outputSearch{output.NewSearcher(), regexp.MustCompile("a"), 1}}
 	for name, c := range map[string]struct {
 		liar
 		admission uint64
@@ -57,8 +62,13 @@ func TestAWorkerChoosesOnlyTheTextOfItsOutput(t *testing.T) {
 		"matches":           {liar{status: 200, body: `{"lines":[{"stream":"evil","data":"a"},{"data":"evil"}]}`}, 7, search, `"data":"a"`},
 		"its predecessor's": {liar{status: 200, body: "evil"}, 6, outputParams{}, "stored"},
 	} {
-		w, r, o := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), c.output(c.admission)
-		err := o.serve(&call{api: o.api, w: newResponseWriter(w, r), r: r}, c.q, orrery.AttemptID{})
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
+		a := &API{backend: &c.liar, gateway: gateway.New(&c.liar, gateway.Options{})}
+		request := &call{api: a, w: newResponseWriter(w, r), r: r}
+		slot := &orrerypb.SlotRecord{N: 1, Attempts: []*orrerypb.AttemptRecord{endedOnWorker(c.admission)}}
+		part := output.Part{Execution: &orrerypb.ExecutionRecord{Slots: []*orrerypb.SlotRecord{slot}}}
+		reader := output.NewReader(a.backend, peers{a.backend}, nil)
+		err := reader.Read(request.client(), part, c.q.query(), outputResponse{request, c.q})
 		var all strings.Builder
 		_ = w.Result().Write(&all)
 		if text := all.String(); err != nil || w.Code != 200 || !strings.Contains(text, c.want) || strings.Contains(text, "evil") || strings.Contains(text, "html") {
@@ -69,7 +79,8 @@ func TestAWorkerChoosesOnlyTheTextOfItsOutput(t *testing.T) {
 
 func TestMalformedRecordsOfAWorkerAreNotFollowed(t *testing.T) {
 	for _, body := range []string{"", "{}", "event: end", `{"record":{"Stream":9}}`, `{"record":{"Stream":1,"Next":-1}}`, strings.Repeat(" ", maxRecordLine) + `{"end":{}}`} {
-		_, err := (&liar{status: 200, body: body}).output(7).Follow(t.Context(), orrery.AttemptID{}, spool.Any, 0, func(r spool.Record) error {
+		worker, attempt := peers{&liar{status: 200, body: body}}, output.Attempt{Record: endedOnWorker(7)}
+		_, err := worker.FollowOnWorker(t.Context(), attempt, spool.Any, 0, func(r spool.Record) error {
 			t.Errorf("%.40q gave %v", body, r)
 			return nil
 		})

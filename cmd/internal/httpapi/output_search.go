@@ -1,21 +1,17 @@
 package httpapi
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 )
 
-// A client searches many runs by listing them and asking for each attempt. So it sees the progress, and can stop at any time.
+// To search many runs, a client lists them and asks for each attempt. So it sees the progress, and can stop at any time.
 
 var outputSearchRoutes = []operation{{
 	method:   "GET",
@@ -27,17 +23,8 @@ var outputSearchRoutes = []operation{{
 	handler:  withParams(searchOutput),
 }}
 
-const (
-	// searchTimeout limits the search of one output, so that its answer arrives within writeTimeout.
-	searchTimeout = 30 * time.Second
-
-	// maxLongSearches is how many outputs of more than shortOutput bytes a member searches at once. Each takes a core
-	// from its jobs. Further ones wait.
-	maxLongSearches = 2
-	shortOutput     = 256 << 10
-
-	maxMatchedLines = 10_000 // the highest limit
-)
+// maxMatchedLines is the highest limit of a search.
+const maxMatchedLines = 10_000
 
 type searchParams struct {
 	Grep       string     `query:"grep" doc:"a regular expression in the syntax of RE2, such as ERROR|timeout"`
@@ -48,8 +35,9 @@ type searchParams struct {
 
 // outputSearch is what to look for in an output.
 type outputSearch struct {
-	pattern *regexp.Regexp
-	limit   int
+	searcher *output.Searcher
+	pattern  *regexp.Regexp
+	limit    int
 }
 
 // searchOutput finds an output as showOutput does.
@@ -58,32 +46,18 @@ func searchOutput(c *call, q searchParams) error {
 	if err != nil {
 		return err
 	}
-	return showOutput(c, outputParams{Attempt: q.Attempt, search: &outputSearch{pattern, q.Limit}})
+	return showOutput(c, outputParams{Attempt: q.Attempt, search: &outputSearch{c.api.searcher, pattern, q.Limit}})
 }
 
-// serve responds with the matches in an output.
-func (s *outputSearch) serve(c *call, output outputSnapshot) error {
-	ctx, cancel := context.WithTimeout(c.r.Context(), searchTimeout)
-	defer cancel()
-	if output.Size() > shortOutput {
-		select {
-		case c.api.longSearches <- struct{}{}:
-			defer func() { <-c.api.longSearches }()
-		case <-ctx.Done():
-		}
-	}
-	found, err := runs.Grep(ctx, output, s.pattern, s.limit)
+// serve responds with the matches in an output. Warnings about the output move from the headers into the body.
+func (s *outputSearch) serve(c *call, text output.Text) error {
+	found, err := s.searcher.Search(c.r.Context(), text, s.pattern, s.limit)
 	missing := takeWarnings(c.w.Header())
-	switch {
-	case c.r.Context().Err() != nil:
-		return gateway.ErrClientGone
-	case errors.Is(err, context.DeadlineExceeded):
-		missing = append(missing, fmt.Sprintf("only %d of %d bytes were searched within %v", found.Bytes, output.Size(), searchTimeout))
-	case err != nil:
-		missing = append(missing, fmt.Sprintf("the output cannot be read after %d bytes: %v", found.Bytes, err))
+	if found.Missing != "" {
+		missing = append(missing, found.Missing)
 	}
 	found.Missing = strings.Join(missing, "; ")
-	return c.json(http.StatusOK, found)
+	return c.reply(found, err)
 }
 
 // takeWarnings removes what [call.warn] has added to a response, and returns the texts.

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -11,14 +10,14 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // wrote is a spool with the records of an attempt, whose beginning was dropped.
 type wrote struct {
-	Spool
+	output.Spool
 	records []string
 }
 
@@ -36,19 +35,25 @@ type writer struct {
 	wrote wrote
 }
 
-func (w writer) Spool() Spool { return w.wrote }
+func (w writer) Spool() output.Spool { return w.wrote }
 func (writer) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
-	return &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Id: 7, Slots: []*orrerypb.SlotRecord{{Attempts: []*orrerypb.AttemptRecord{{N: 1, EndedNs: 1}}}}}}}, nil
+	return &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{endedHere()}}, nil
+}
+
+// endedHere returns an execution whose only attempt has ended on the member a.
+func endedHere() *orrerypb.ExecutionRecord {
+	slot := &orrerypb.SlotRecord{N: 1, Attempts: []*orrerypb.AttemptRecord{{N: 1, Member: "a", EndedNs: 1}}}
+	return &orrerypb.ExecutionRecord{Id: 7, Slots: []*orrerypb.SlotRecord{slot}}
 }
 
 // Events contain whole characters, however the writes split them, and a client that resumes after any event misses
 // and repeats nothing.
 func TestFollowedCharactersAreWhole(t *testing.T) {
 	a := New(writer{wrote: wrote{records: []string{"a", "\xc3", "\xbcb\xf0\x9f", "\x98\x80c", "\xc3"}}}, Options{})
-	followed := func(from position) (events []string) {
+	followed := func(after string) (events []string) {
 		r, client := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 		c := &call{api: a, w: newResponseWriter(client, r), r: r}
-		if err := follow(c.client(), a.backend.Spool(), c.events(), orrery.AttemptID{Execution: 7, N: 1}, spool.Any, from); err != nil {
+		if err := followOutput(c, outputParams{After: after}, output.Part{Execution: endedHere()}); err != nil {
 			t.Fatal(err)
 		}
 		for event := range strings.SplitSeq(client.Body.String(), "\n\n") {
@@ -58,7 +63,7 @@ func TestFollowedCharactersAreWhole(t *testing.T) {
 		}
 		return events
 	}
-	whole := followed(position{})
+	whole := followed("")
 	var texts []string
 	for i, event := range whole[:len(whole)-1] {
 		_, id, _ := strings.Cut(event, "id: ")
@@ -68,9 +73,8 @@ func TestFollowedCharactersAreWhole(t *testing.T) {
 		if id == "" {
 			continue // the final remainder has no position to resume from
 		}
-		from, err := parsePosition(id)
-		if rest := followed(from); err != nil || fmt.Sprint(rest) != fmt.Sprint(whole[i+1:]) {
-			t.Errorf("after %s come %v, %v\nof %q", id, err, rest, whole)
+		if rest := followed(id); fmt.Sprint(rest) != fmt.Sprint(whole[i+1:]) {
+			t.Errorf("after %s come %v\nof %q", id, rest, whole)
 		}
 	}
 	if got, want := strings.Join(texts, " "), `"a" "üb" "😀c"`; !strings.HasPrefix(got, want) || len(texts) != 4 {
@@ -78,16 +82,6 @@ func TestFollowedCharactersAreWhole(t *testing.T) {
 	}
 	if end := whole[len(whole)-1]; !strings.Contains(end, `"truncated":true`) {
 		t.Errorf("the missing beginning is not reported: %s", end)
-	}
-}
-
-// Output on a member that has left is gone; on any other member it may come back.
-func TestOutputOfAnUnavailableMember(t *testing.T) {
-	members, away := []api.Member{{Name: "left", Status: api.MemberLeft}, {Name: "failed", Status: api.MemberFailed}}, orrery.Errorf(orrery.Unavailable, "away")
-	for member, want := range map[string]orrery.Code{"failed": orrery.Unavailable, "left": orrery.NotFound, "forgotten": orrery.NotFound} {
-		if err := explainUnavailable(members, member, away); orrery.CodeOf(err) != want {
-			t.Errorf("%s: %v, want %s", member, err, want)
-		}
 	}
 }
 
@@ -101,21 +95,16 @@ func TestRecordWriterReportsDisconnect(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	client := away{httptest.NewRecorder()}
 	client.Header().Set("Content-Type", recordLines)
-	w := recordWriter{followable{slowWriter{client, &call{w: newResponseWriter(client, r), r: r}}, memoryOutput{bytes.NewReader(nil)}}}
+	w := recordWriter{followable{slowWriter{client, &call{w: newResponseWriter(client, r), r: r}}, &spool.Text{}}}
 	if n, err := w.Write([]byte("a")); n != 0 || err != io.ErrClosedPipe {
 		t.Errorf("%d, %v", n, err)
 	}
 }
 
-func TestPositionsOfAnOutput(t *testing.T) {
-	for text, want := range map[string]position{"7": {7, 0}, "7-3": {7, 3}, "0": {}} {
-		if p, err := parsePosition(text); err != nil || p != want || p.String() != text {
-			t.Errorf("%s: %v, %v", text, p, err)
-		}
-	}
-	for _, text := range []string{"", "x", "-1", "1-", "1--1", "1-x", "1-2-3"} {
-		if p, err := parsePosition(text); orrery.CodeOf(err) != orrery.Invalid {
-			t.Errorf("%q: %v, %v", text, p, err)
+func TestAMalformedPositionIsInvalid(t *testing.T) {
+	for _, q := range []outputParams{{After: "x"}, {After: "1", LastEventID: "1-"}} {
+		if err := followOutput(&call{}, q, output.Part{}); orrery.CodeOf(err) != orrery.Invalid {
+			t.Errorf("%+v: %v", q, err)
 		}
 	}
 }

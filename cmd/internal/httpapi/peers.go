@@ -22,7 +22,7 @@ import (
 // peerTimeout is how long to wait for another member's output or status, for which there is a local fallback.
 const peerTimeout = 2 * time.Second
 
-// peers makes this member's own requests to the API of others. It implements [status.Peers].
+// peers makes this member's own requests to the API of others. It implements [status.Peers] and [output.Peers].
 type peers struct{ backend Backend }
 
 // get sends a request with some headers, which may be nil.

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -119,11 +120,11 @@ func runTest(c *call, test *runs.Test) error {
 	var rest [3][]byte // incomplete characters, by stream
 	result, err := c.api.opts.TestRun(ctx, run, func(r spool.Record) error {
 		text := append(rest[r.Stream], r.Data...)
-		n := wholeRunes(text)
+		n := output.WholeRunes(text)
 		if rest[r.Stream] = bytes.Clone(text[n:]); n == 0 {
 			return nil
 		}
-		return events.send("output", "", outputEvent(r.Stream, r.At, text[:n]))
+		return events.send("output", "", output.Event(r.Stream, r.At, text[:n]))
 	})
 	release(err == nil)
 	if err == nil && !result.Succeeded && errors.Is(context.Cause(ctx), runs.ErrHoldLost) {
@@ -134,7 +135,7 @@ func runTest(c *call, test *runs.Test) error {
 	}
 	for stream, text := range rest {
 		if len(text) > 0 {
-			_ = events.send("output", "", outputEvent(spool.Stream(stream), result.Finished, text))
+			_ = events.send("output", "", output.Event(spool.Stream(stream), result.Finished, text))
 		}
 	}
 	end := api.TestRunEnd{State: orrery.OutcomeFailed.String(), Reason: string(result.Reason), ExitCode: result.ExitCode, StartedAt: result.Started, FinishedAt: result.Finished}

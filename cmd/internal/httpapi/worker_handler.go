@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 )
 
@@ -15,33 +16,48 @@ const workerOutputPath = "/output"
 
 // workerRoutes is all that members may ask a remote worker. None reads the state or knows a caller: the asking member
 // has checked the rights.
-var workerRoutes = map[string]func(*call) error{
-	"GET " + workerOutputPath:         serveOwnOutput,
-	"GET " + withheldPath:             func(c *call) error { return c.json(http.StatusOK, c.api.opts.Withheld) },
-	"GET /health/live":                func(c *call) error { return c.json(http.StatusOK, c.api.reporter.Health()) },
-	"POST /v1/members/{name}/drain":   func(c *call) error { return c.api.backend.Drain(c.r.Context(), true) },
-	"DELETE /v1/members/{name}/drain": func(c *call) error { return c.api.backend.Drain(c.r.Context(), false) },
+var workerRoutes = map[string]func(*workerAPI, *call) error{
+	"GET " + workerOutputPath:         (*workerAPI).serveOutput,
+	"GET " + withheldPath:             (*workerAPI).serveWithheld,
+	"GET /health/live":                (*workerAPI).serveHealth,
+	"POST /v1/members/{name}/drain":   (*workerAPI).serveDrain,
+	"DELETE /v1/members/{name}/drain": (*workerAPI).serveDrain,
 }
 
-// WorkerHandler returns what a remote worker serves over its links instead of the API. It uses only the backend's
-// Self, Leader, Standing, Ready, Spool and Drain. withheld is as in [Options].
-func WorkerHandler(b Backend, withheld []string) http.Handler {
-	return workerMux(&API{
-		backend: b, opts: Options{Withheld: withheld}, reporter: status.New(b, nil, nil), longSearches: make(chan struct{}, maxLongSearches),
+// workerAPI serves workerRoutes. Its calls have no [API].
+type workerAPI struct {
+	backend  WorkerBackend
+	withheld []string
+	reporter *status.Reporter
+	searcher *output.Searcher
+}
+
+// WorkerHandler returns what a remote worker serves over its links instead of the API. withheld is as in [Options].
+func WorkerHandler(b WorkerBackend, withheld []string) http.Handler {
+	return workerMux(&workerAPI{
+		backend: b, withheld: withheld, reporter: status.New(b, nil, nil), searcher: output.NewSearcher(),
 	})
 }
 
-func workerMux(a *API) *http.ServeMux {
+func workerMux(a *workerAPI) *http.ServeMux {
 	mux := http.NewServeMux()
 	for pattern, serve := range workerRoutes {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			c := &call{api: a, w: &responseWriter{ResponseWriter: w}, r: r, query: r.URL.Query()}
-			if err := serve(c); err != nil {
+			c := &call{w: &responseWriter{ResponseWriter: w}, r: r, query: r.URL.Query()}
+			if err := serve(a, c); err != nil {
 				c.reject(err)
 			}
 		})
 	}
 	return mux
+}
+
+func (a *workerAPI) serveWithheld(c *call) error { return c.json(http.StatusOK, a.withheld) }
+
+func (a *workerAPI) serveHealth(c *call) error { return c.json(http.StatusOK, a.reporter.Health()) }
+
+func (a *workerAPI) serveDrain(c *call) error {
+	return a.backend.Drain(c.r.Context(), c.r.Method == http.MethodPost)
 }
 
 // outputRequest asks a remote worker for the output of one of its attempts. The response is that of the API, except
@@ -65,25 +81,26 @@ type followed struct {
 	End    *spool.End    `json:"end,omitzero"`
 }
 
-func serveOwnOutput(c *call) error {
+func (a *workerAPI) serveOutput(c *call) error {
 	var r outputRequest
 	if err := json.Unmarshal([]byte(c.query.Get("q")), &r); err != nil {
 		return orrery.Invalidf("q: %v", err)
 	}
 	q := outputParams{Stream: r.Stream, Tail: r.Tail, Records: r.Records}
 	if r.Grep != nil {
-		q.search = &outputSearch{r.Grep, r.Limit}
+		q.search = &outputSearch{a.searcher, r.Grep, r.Limit}
 	}
 	if !r.Follow {
-		return serveFile(c, q, c.api.backend.Spool(), r.Attempt)
+		return output.ReadSpool(a.backend.Spool(), r.Attempt, q.query(), outputResponse{c, q})
 	}
 	lines := json.NewEncoder(c.w)
-	end, err := c.api.backend.Spool().Follow(c.r.Context(), r.Attempt, q.stream(), r.Offset, func(record spool.Record) error {
+	send := func(record spool.Record) error {
 		if err := lines.Encode(followed{Record: &record}); err != nil {
 			return err
 		}
 		return c.w.FlushError()
-	})
+	}
+	end, err := a.backend.Spool().Follow(c.r.Context(), r.Attempt, parseStream(r.Stream), r.Offset, send)
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -236,7 +237,7 @@ func (m *member) Standing() gateway.Standing {
 	}
 	return s
 }
-func (m *member) Spool() httpapi.Spool {
+func (m *member) Spool() output.Spool {
 	if !m.server {
 		return spool.Open(m.t.TempDir(), func(orrery.AttemptID) bool { return false })
 	}

@@ -1,4 +1,4 @@
-package runs
+package output
 
 import (
 	"fmt"
@@ -24,7 +24,7 @@ func TestTruncatedOutputKeepsItsReason(t *testing.T) {
 		"too large":         {api.Execution{Output: failed}, 5, "last\n", true},
 		"a success":         {api.Execution{Output: failed, Success: true}, 28, failed[len(failed)-28:], true},
 	} {
-		TruncateOutput(&tt.x, tt.limit)
+		truncateOutput(&tt.x, tt.limit)
 		if tt.x.Output != tt.want || tt.x.OutputTruncated != tt.cut {
 			t.Errorf("%s: %q, truncated %t; want %q", name, tt.x.Output, tt.x.OutputTruncated, tt.want)
 		}
@@ -46,32 +46,40 @@ func TestOutputOnAFullDisk(t *testing.T) {
 		"the end is missed": {api.Execution{Output: "last\n", Success: true}, "first\nsecond\n", "first\nsecond\n", true},
 	} {
 		tt.x.OutputTruncated = true
-		FillOutput(&tt.x, tt.text, 25)
+		replaceOutput(&tt.x, tt.text, 25)
 		if tt.x.Output != tt.want || tt.x.OutputTruncated != tt.cut {
 			t.Errorf("%s: %q, truncated %t; want %q, %t", name, tt.x.Output, tt.x.OutputTruncated, tt.want, tt.cut)
 		}
 	}
 }
 
+// tails is a spool that records which attempts are read.
+type tails struct {
+	Spool
+	read []string
+}
+
+func (s *tails) Tail(a orrery.AttemptID, _ spool.Stream, _ int) ([]byte, error) {
+	s.read = append(s.read, fmt.Sprintf("%d.%d of attempt %d", a.Execution, a.Slot, a.N))
+	return []byte("the whole"), nil
+}
+
 // A list reads files only for truncated local outputs, and only up to a limit.
 func TestListsReadOnlyTruncatedOutputs(t *testing.T) {
-	var read []string
-	tail := func(a orrery.AttemptID, _ spool.Stream, _ int) ([]byte, error) {
-		read = append(read, fmt.Sprintf("%d.%d of attempt %d", a.Execution, a.Slot, a.N))
-		return []byte("the whole"), nil
-	}
+	files := &tails{}
+	reader := NewReader(&world{spool: files}, nil, nil)
 	all := []api.Execution{
-		{ID: "1", Group: 1, Attempt: 1, NodeName: "a", Output: "brief"},
+		{ID: "1", Group: 1, Attempt: 1, NodeName: "self", Output: "brief"},
 		{ID: "2", Group: 2, Attempt: 1, NodeName: "b", Output: "hole", OutputTruncated: true},
-		{ID: "3.1", Group: 3, Attempt: 2, NodeName: "a", Output: "hole", OutputTruncated: true},
+		{ID: "3.1", Group: 3, Attempt: 2, NodeName: "self", Output: "hole", OutputTruncated: true},
 	}
-	FillOutputs(all, 100, "a", tail)
-	if want := []string{"3.1 of attempt 2"}; !slices.Equal(read, want) || all[0].Output != "brief" || !all[1].OutputTruncated || all[2].Output != "the whole" || all[2].OutputTruncated {
-		t.Errorf("read %q, want %q; shown are %+v", read, want, all)
+	reader.FillList(all, 100)
+	if want := []string{"3.1 of attempt 2"}; !slices.Equal(files.read, want) || all[0].Output != "brief" || !all[1].OutputTruncated || all[2].Output != "the whole" || all[2].OutputTruncated {
+		t.Errorf("read %q, want %q; shown are %+v", files.read, want, all)
 	}
-	read = nil
-	FillOutputs(slices.Repeat([]api.Execution{{ID: "3", NodeName: "a", OutputTruncated: true}}, maxFilled+1), 100, "a", tail)
-	if len(read) != maxFilled {
-		t.Errorf("%d files are read, want %d", len(read), maxFilled)
+	files.read = nil
+	reader.FillList(slices.Repeat([]api.Execution{{ID: "3", NodeName: "self", OutputTruncated: true}}, maxFilled+1), 100)
+	if len(files.read) != maxFilled {
+		t.Errorf("%d files are read, want %d", len(files.read), maxFilled)
 	}
 }

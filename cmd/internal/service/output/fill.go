@@ -1,0 +1,112 @@
+package output
+
+import (
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+)
+
+// An [api.Execution] comes with the output that the state has, which is only the end of a long one. This file replaces
+// that with a longer end.
+
+// maxOutput is the maximum output per execution in Dkron, in bytes.
+const maxOutput = 256_000
+
+// maxFilled limits the number of files that are read for one list.
+const maxFilled = 100
+
+// Fill gives x, which describes the part p, up to the last limit bytes of its output. If neither its member nor the
+// archive provides them, x keeps what the state has.
+func (r *Reader) Fill(c *gateway.Client, p Part, x *api.Execution, limit int) {
+	if x.OutputTruncated {
+		a := Attempt{ID: latestAttempt(x)}
+		if !p.Execution.GetElsewhere() && p.Slot < len(p.Execution.GetSlots()) {
+			a = attemptIn(p.Execution, a.ID)
+		}
+		text, err := r.spooledTail(c, x, a, limit)
+		if err != nil {
+			text, err = r.archivedTail(c, a, limit)
+		}
+		if err == nil {
+			replaceOutput(x, string(text), limit)
+		}
+	}
+	truncateOutput(x, limit)
+}
+
+// FillList is [Reader.Fill] for a list. To stay fast, it reads only this member's spool, and a limited number of files.
+func (r *Reader) FillList(all []api.Execution, limit int) {
+	filled := 0
+	for i := range all {
+		x := &all[i]
+		if x.OutputTruncated && x.NodeName == r.self && filled < maxFilled {
+			filled++
+			n := min(limit, maxOutput)
+			if text, err := r.member.Spool().Tail(latestAttempt(x), spool.Any, n); err == nil {
+				replaceOutput(x, string(text), n)
+			}
+		}
+		truncateOutput(x, limit)
+	}
+}
+
+// spooledTail returns the last n bytes of an output from the member that ran x. The attempt may lack its record.
+func (r *Reader) spooledTail(c *gateway.Client, x *api.Execution, a Attempt, n int) ([]byte, error) {
+	switch {
+	case a.Record.GetAdmission() != 0:
+		if err := r.checkWorker(a); err != nil {
+			return nil, err
+		}
+		return r.peers.TailOnWorker(c.Context(), a, n)
+	case x.NodeName == r.self:
+		return r.member.Spool().Tail(a.ID, spool.Any, n)
+	}
+	return r.peers.TailOnMember(c, x, n)
+}
+
+// archivedTail returns the last n bytes of an output, if the archive has all of it.
+func (r *Reader) archivedTail(c *gateway.Client, a Attempt, n int) ([]byte, error) {
+	copied, err := r.archived(c.Context(), a, ErrRemoved)
+	if err != nil {
+		return nil, err
+	}
+	defer copied.Close()
+	if copied.Missing() != "" {
+		return nil, ErrRemoved
+	}
+	return copied.Tail(a.ID, spool.Any, n)
+}
+
+// replaceOutput replaces the stored end of an output with text, the last n bytes or fewer of its file. If text does not
+// end as the stored output does, the disk was full, and x stays marked as truncated.
+func replaceOutput(x *api.Execution, text string, n int) {
+	end := x.Output
+	if !x.Success {
+		end = string(spool.Written([]byte(end)))
+	}
+	x.OutputTruncated = len(text) == n || !strings.HasSuffix(text, end[max(0, len(end)-n):])
+	if len(text) >= min(n, len(x.Output)) {
+		x.Output = text
+	}
+}
+
+// truncateOutput truncates an output to its last limit bytes, but keeps the reason that a failed one starts with.
+func truncateOutput(x *api.Execution, limit int) {
+	if len(x.Output) <= limit {
+		return
+	}
+	why := x.Output[:len(x.Output)-len(spool.Written([]byte(x.Output)))]
+	if x.Success || len(why) > limit {
+		why = ""
+	}
+	x.Output = why + x.Output[len(x.Output)-limit+len(why):]
+	x.OutputTruncated = true
+}
+
+func latestAttempt(x *api.Execution) orrery.AttemptID {
+	_, slot, _ := api.ParseExecutionID(x.ID) // we formatted the id
+	return orrery.AttemptID{Execution: orrery.ExecutionID(x.Group), Slot: slot, N: x.Attempt}
+}

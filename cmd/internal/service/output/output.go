@@ -1,0 +1,146 @@
+// Package output finds the output of an attempt, to read, follow or search it. It uses the first of these that has it:
+//
+//  1. the spool of the member that ran the attempt: this member, another one, or a remote worker;
+//  2. the archive, if that member cannot be reached or has deleted the output;
+//  3. the state, which has all of a short output and the end of a long one.
+//
+// A caller that may read an execution may read its output. If an output is incomplete, the caller learns why. Errors
+// have the codes of package orrery: NotFound if the output is gone, and Unavailable if a later request may get it.
+package output
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Member is the member that was asked for an output.
+type Member interface {
+	Self() gateway.Self
+
+	// Members returns all members, including remote workers and those that have left.
+	Members() []api.Member
+
+	// Spool returns the output of the attempts that ran on this member.
+	Spool() Spool
+}
+
+// Spool is [spool.Spool]. Its error is NotFound if it lacks the attempt.
+type Spool interface {
+	Follow(
+		ctx context.Context, a orrery.AttemptID, stream spool.Stream, offset int64, each func(spool.Record) error,
+	) (spool.End, error)
+	Tail(a orrery.AttemptID, stream spool.Stream, n int) ([]byte, error)
+	Text(a orrery.AttemptID, stream spool.Stream) (*spool.Text, error)
+}
+
+// Peers reads the spools of other members. For a remote worker, the error is [ErrRemoved] or [Attempt.Unavailable].
+type Peers interface {
+	// TailOnMember returns the last n bytes of an execution's latest attempt. It ends after a few seconds.
+	TailOnMember(c *gateway.Client, x *api.Execution, n int) ([]byte, error)
+
+	// TailOnWorker is TailOnMember for a remote worker.
+	TailOnWorker(ctx context.Context, a Attempt, n int) ([]byte, error)
+
+	// FollowOnWorker is [spool.Spool.Follow] on a remote worker.
+	FollowOnWorker(
+		ctx context.Context, a Attempt, stream spool.Stream, offset int64, each func(spool.Record) error,
+	) (spool.End, error)
+}
+
+// OpenArchived is [offload.Reader.Open].
+type OpenArchived func(ctx context.Context, on offload.Origin, a orrery.AttemptID, tail []byte) (*offload.Output, error)
+
+// Reader reads outputs for the callers of one member. It is safe for concurrent use.
+type Reader struct {
+	member       Member
+	self         string // its name
+	peers        Peers
+	openArchived OpenArchived
+}
+
+// NewReader returns the reader of a member. If openArchived is nil, it does not use the archive.
+func NewReader(m Member, peers Peers, openArchived OpenArchived) *Reader {
+	return &Reader{member: m, self: m.Self().Name, peers: peers, openArchived: openArchived}
+}
+
+// Part is what has attempts in an execution: one of its members or items.
+type Part struct {
+	Execution *orrerypb.ExecutionRecord
+	Slot      int
+}
+
+// Find returns the part of a job's execution that id names. The error is as for [runs.Find], or Invalid if the
+// execution has several items and id names none of them.
+func Find(c *gateway.Client, job, id string) (Part, error) {
+	record, slot, err := runs.Find(c, job, id)
+	if err != nil {
+		return Part{}, err
+	}
+	if n := len(record.GetSlots()); n > 1 && api.HasItems(record) && !runs.NamesPart(id) {
+		return Part{}, orrery.Invalidf(
+			"execution %d has %d items, each with its own output: expected one of %[1]d.0 to %[1]d.%[3]d",
+			record.GetId(), n, n-1)
+	}
+	return Part{record, slot}, nil
+}
+
+// Attempt is an attempt with its record.
+type Attempt struct {
+	ID     orrery.AttemptID
+	Record *orrerypb.AttemptRecord // nil: there is no such attempt, or the state no longer has it
+}
+
+// Unavailable returns the error for a remote worker that cannot provide the attempt's output now.
+func (a Attempt) Unavailable(cause error) error {
+	return orrery.Errorf(orrery.Unavailable, "the output is on %s, which cannot provide it: %v",
+		a.Record.GetMember(), cause)
+}
+
+func (a Attempt) hasEnded() bool { return a.Record.GetEndedNs() > 0 }
+
+// attempt returns the attempt with a number as the caller wrote it, or the latest for "". The result has no record if
+// the part was skipped or is waiting.
+func (p Part) attempt(number string) (Attempt, error) {
+	id := orrery.AttemptID{Execution: orrery.ExecutionID(p.Execution.GetId()), Slot: p.Slot}
+	if p.Slot >= len(p.Execution.GetSlots()) {
+		return Attempt{ID: id}, nil
+	}
+	slot := p.Execution.GetSlots()[p.Slot]
+	latest := int(slot.GetN())
+	id.N = latest
+	if number != "" {
+		n, err := strconv.Atoi(number)
+		if err != nil || n < 0 || n > latest {
+			return Attempt{}, orrery.Invalidf("attempt %q: expected a number from 0 to %d", number, latest)
+		}
+		id.N = n
+	}
+	if id.N == 0 {
+		return Attempt{ID: id}, nil
+	}
+	a := attemptIn(p.Execution, id)
+	if a.Record == nil {
+		return Attempt{}, orrery.Errorf(orrery.NotFound,
+			"attempt %d is no longer kept: the first that is kept is %d, the latest %d",
+			id.N, slot.GetAttempts()[0].GetN(), latest)
+	}
+	return a, nil
+}
+
+// attemptIn looks an attempt up in its execution, which has the records of only the latest ones.
+func attemptIn(execution *orrerypb.ExecutionRecord, id orrery.AttemptID) Attempt {
+	for _, record := range execution.GetSlots()[id.Slot].GetAttempts() {
+		if int(record.GetN()) == id.N {
+			return Attempt{id, record}
+		}
+	}
+	return Attempt{ID: id}
+}

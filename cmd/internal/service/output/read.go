@@ -1,0 +1,147 @@
+package output
+
+import (
+	"bytes"
+	"io"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+)
+
+// Query selects from the output of a part. The zero value is all output of its latest attempt.
+type Query struct {
+	Attempt string       // the attempt's number, as the caller wrote it; "": the latest
+	Stream  spool.Stream // ignored for output from the state, which does not separate the streams
+	Tail    int          // only this many bytes from the end; 0: all. [Reader.Follow] ignores it
+}
+
+// Text is an output as it was when it was opened. Its methods are those of [spool.Text].
+type Text interface {
+	io.ReadSeeker
+	Size() int64
+	Truncated() bool
+	Position(at int64) (offset, skip int64)
+	Of() (spool.Stream, time.Time)
+}
+
+// Sender sends an output to the caller.
+type Sender interface {
+	// SendText sends a text, which is closed when it returns.
+	SendText(Text) error
+
+	// SendTail sends the end of a file, if that is all that the query selects.
+	SendTail([]byte) error
+}
+
+// Response answers the caller of [Reader.Read], or lets the member that has the output do so.
+type Response interface {
+	Sender
+
+	// RelayMember passes on another member's answer to the request. If the error is Unavailable, nothing was sent.
+	RelayMember(name string) error
+
+	// RelayWorker passes on the answer of the attempt's remote worker. If answered is false, nothing was sent, and the
+	// error is as in [Peers].
+	RelayWorker(a Attempt) (answered bool, err error)
+}
+
+// Read sends what an attempt has written so far. A part without an attempt has an empty output. If the output is
+// incomplete, Read warns through c before it sends it.
+//
+// The error is Invalid for a malformed or future attempt, and NotFound for one that the state no longer has.
+func (r *Reader) Read(c *gateway.Client, p Part, q Query, to Response) error {
+	a, err := p.attempt(q.Attempt)
+	if err != nil {
+		return err
+	}
+	var why error // the reason that the attempt's member cannot provide the output
+	switch r.sourceOf(p, a) {
+	case noAttempt:
+		return to.SendText(memoryText{bytes.NewReader(nil)})
+	case stateOnly:
+		return readStored(c, a, q, to, ErrRemoved)
+	case remoteWorker:
+		answered, err := r.relayWorker(a, to)
+		if answered {
+			return err
+		}
+		why = err
+	case otherMember:
+		err := to.RelayMember(a.Record.GetMember())
+		if orrery.CodeOf(err) != orrery.Unavailable {
+			return err
+		}
+		why = r.explainUnreachable(a, err)
+	case ownSpool:
+		err := ReadSpool(r.member.Spool(), a.ID, q, to)
+		if orrery.CodeOf(err) != orrery.NotFound {
+			return err
+		}
+		why = ErrRemoved
+	}
+	return r.readArchived(c, a, q, to, why)
+}
+
+func (r *Reader) relayWorker(a Attempt, to Response) (answered bool, err error) {
+	if err := r.checkWorker(a); err != nil {
+		return false, err
+	}
+	return to.RelayWorker(a)
+}
+
+// ReadSpool sends an output from one spool, and tries no other source. If the spool lacks it, nothing is sent and the
+// error is NotFound. It ignores q.Attempt.
+func ReadSpool(files Spool, id orrery.AttemptID, q Query, to Sender) error {
+	if q.Tail > 0 {
+		end, err := files.Tail(id, q.Stream, q.Tail)
+		if err != nil {
+			return err
+		}
+		return to.SendTail(end)
+	}
+	text, err := files.Text(id, q.Stream)
+	if err != nil {
+		return err
+	}
+	defer text.Close()
+	return to.SendText(text)
+}
+
+// readArchived sends an output from the archive, or else from the state. why is the reason that its member cannot.
+func (r *Reader) readArchived(c *gateway.Client, a Attempt, q Query, to Sender, why error) error {
+	copied, err := r.archived(c.Context(), a, why)
+	if err != nil {
+		return readStored(c, a, q, to, err)
+	}
+	defer copied.Close()
+	if missing := copied.Missing(); missing != "" {
+		c.Warn("", "the output is incomplete: "+missing)
+	}
+	return ReadSpool(copied, a.ID, q, to)
+}
+
+// readStored sends the output that the state has. If that has none of it, the error is why.
+func readStored(c *gateway.Client, a Attempt, q Query, to Sender, why error) error {
+	text, missing := stored(a, why)
+	if missing != nil && len(text) == 0 {
+		return missing
+	}
+	if q.Tail > 0 {
+		text = text[max(0, len(text)-q.Tail):]
+	}
+	if missing != nil {
+		c.Warn("", missing.Error()+"; this is only its end, as stored by the cluster")
+	}
+	return to.SendText(memoryText{bytes.NewReader(text)})
+}
+
+// memoryText is an output without a file.
+type memoryText struct{ *bytes.Reader }
+
+func (memoryText) Truncated() bool { return false }
+
+func (memoryText) Position(at int64) (offset, skip int64) { return 0, at }
+
+func (memoryText) Of() (spool.Stream, time.Time) { return spool.Stdout, time.Time{} }
