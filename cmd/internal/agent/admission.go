@@ -19,28 +19,28 @@ const workerKeyFile = "worker.key"
 
 // openWorkerKey reads the key of a remote worker, or creates it. It is durable before the cluster learns of it:
 // otherwise a crash could leave the name taken by a key that nobody has.
-func (m *member) openWorkerKey(context.Context) error {
+func (m *remoteWorker) openWorkerKey(context.Context) error {
 	path, fresh := filepath.Join(m.cfg.DataDir, workerKeyFile), link.NewKey()
 	data, err := text.ReadFile(path, maxMemberFile)
-	m.workerKey = link.Key(strings.TrimSpace(string(data)))
+	m.key = link.Key(strings.TrimSpace(string(data)))
 	switch missing := errors.Is(err, os.ErrNotExist); {
 	case missing && m.file.get().Admission == 0:
 		if _, err := m.cfg.WorkerToken(); err != nil { // even while the cluster cannot be reached
 			return err
 		}
-		m.workerKey, err = fresh, replaceFile(path, []byte(fresh+"\n"))
-	case missing || err == nil && len(m.workerKey) != len(fresh):
+		m.key, err = fresh, replaceFile(path, []byte(fresh+"\n"))
+	case missing || err == nil && len(m.key) != len(fresh):
 		err = fmt.Errorf("%s is missing or damaged: restore it, or run orrery member delete %s and start with an empty data-dir", path, m.name)
 	}
 	if err != nil {
 		return fmt.Errorf("the key of this worker: %w", err)
 	}
-	m.vault = m.workerKey.Vault()
+	m.vault = m.key.Vault()
 	return nil
 }
 
 // admitted records the admission of a remote worker. In another cluster, it first starts over as any agent does.
-func (m *member) admitted(a link.Admission) error {
+func (m *remoteWorker) admitted(a link.Admission) error {
 	if own := m.file.get().Cluster; own != "" && !sameOrigin(own, a.Cluster) {
 		return movedError{a.Cluster}
 	}
@@ -51,7 +51,7 @@ func (m *member) admitted(a link.Admission) error {
 }
 
 // retire ends the attempts of a removed worker, and returns the error with which it exits, now and at each later start.
-func (m *member) retire() error {
+func (m *remoteWorker) retire() error {
 	m.save("after a restart this worker will ask the cluster again", func(n *memberState) { n.Removed = true })
 	if n := m.executor.Count(); n > 0 {
 		m.log.Warn("ending the attempts of this worker, which was removed", "attempts", n)
@@ -62,7 +62,7 @@ func (m *member) retire() error {
 }
 
 // overtake makes the next incarnation later than that of a clone, which has gone. It returns why unless that fails.
-func (m *member) overtake(why link.Superseded) (err error) {
+func (m *remoteWorker) overtake(why link.Superseded) (err error) {
 	m.log.Warn("restarting with a new incarnation", "why", why)
 	if later := time.Unix(int64(why.Latest)+1, 0); why.Latest == m.incarnation {
 		err = m.dir.Disown(later)

@@ -3,17 +3,11 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"net"
-	"net/netip"
 	"os"
 	"runtime"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -21,7 +15,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
 
@@ -84,19 +77,24 @@ func Run(ctx context.Context, o Options) (err error) {
 
 // runOnce runs one incarnation of a member, and leaves its last configuration in o for the next.
 func runOnce(ctx context.Context, o *Options) (err error) {
-	m := newMember(*o)
+	var m *member
+	if o.Config.IsRemote() {
+		m = newRemoteWorker(*o).member
+	} else {
+		m = newClusterMember(*o).member
+	}
 	defer func() {
 		o.Config = *m.current.Load()
 		err = errors.Join(err, m.close())
 	}()
-	if err := m.open(ctx); err != nil {
+	if err := m.kind.open(ctx); err != nil {
 		return err
 	}
 	if err := m.start(ctx); err != nil {
 		return err
 	}
 	if o.Ready != nil {
-		o.Ready(m.apiAddress())
+		o.Ready(m.kind.apiAddress())
 	}
 	return m.serve(ctx)
 }
@@ -119,35 +117,20 @@ func (m *member) serve(ctx context.Context) error {
 		case <-poll:
 		case <-m.leaveChanged:
 		case err := <-m.failures:
-			return m.prepareEnd(err)
+			if moved, is := err.(movedError); is {
+				m.leaveFormerCluster(moved.cluster)
+			}
+			return m.kind.prepareEnd(err)
 		case order := <-m.opts.Orders:
 			if order == Leave {
 				m.requestLeave(true)
 			} else {
-				m.loops.Go(m.handOver)
+				m.loops.Go(m.kind.handOver)
 			}
 		case cfg := <-m.opts.Reload:
 			m.reload(cfg)
 		}
 	}
-}
-
-// prepareEnd does what a failure requires before the agent exits or starts again, and returns the error for that.
-func (m *member) prepareEnd(err error) error {
-	switch why := err.(type) {
-	case movedError:
-		m.leaveFormerCluster(why.cluster)
-	case link.Superseded:
-		return m.overtake(why)
-	}
-	switch {
-	case errors.Is(err, link.ErrRemoved):
-		return m.retire()
-	case errors.Is(err, gossip.ErrSameIncarnation):
-		m.log.Warn("restarting with a new incarnation", "why", err)
-		return cmp.Or(m.dir.Disown(time.Now()), err)
-	}
-	return err
 }
 
 // fail stops the agent. Only the first error is reported, as others follow from it.
@@ -158,15 +141,12 @@ func (m *member) fail(err error) {
 	}
 }
 
-// handoverTimeout is how long a stopping leader waits for a new one.
-const handoverTimeout = 2 * time.Second
-
 // stop stops the member in order: leadership is transferred, and attempts are left running,
 // awaited or ended, as configured.
 func (m *member) stop() {
 	m.log.Info("stopping")
 	m.drain()
-	m.handOver()
+	m.kind.handOver()
 	switch m.cfg.Stop {
 	case "wait":
 		began := time.Now()
@@ -178,68 +158,6 @@ func (m *member) stop() {
 	default:
 		m.await("the output of ended attempts to reach the archive", min(lastOutputTimeout, m.cfg.StopTimeout), func() bool { return m.outputs.sender.Backlog().Waiting == 0 })
 	}
-}
-
-// openAddress resolves the host on which both gossip and RPC listen.
-func (m *member) openAddress(ctx context.Context) error {
-	address, err := config.Address(m.cfg.BindAddr, config.GossipPort)
-	if err != nil {
-		return fmt.Errorf("bind-addr: %w", err)
-	}
-	host, port, _ := net.SplitHostPort(address)
-	if host == "" && strings.Contains(m.cfg.BindAddr, "{{") {
-		host = "127.0.0.1"
-		m.log.Info("no address of this machine matches bind-addr: other machines cannot reach it", "bind_addr", m.cfg.BindAddr, "listening_on", host)
-	}
-	if host, err = resolve(ctx, host); err != nil {
-		return fmt.Errorf("bind-addr: %w", err)
-	}
-	if m.key == nil && !m.cfg.Insecure && !auth.IsLoopback(host) {
-		return fmt.Errorf("bind-addr %s: without encrypt, anyone who reaches it could run commands: expected a secret, loopback, or insecure: true", address)
-	}
-	m.bindHost, m.bindPort = host, port
-	return nil
-}
-
-// resolve returns the address of a host, preferably IPv4. "" stays "", which means all.
-func resolve(ctx context.Context, host string) (string, error) {
-	if _, err := netip.ParseAddr(host); err == nil || host == "" {
-		return host, nil
-	}
-	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if err != nil {
-		return "", err
-	}
-	first := slices.MinFunc(found, func(a, b netip.Addr) int { return cmp.Compare(a.Unmap().BitLen(), b.Unmap().BitLen()) })
-	return first.Unmap().String(), nil
-}
-
-// advertisedRPC returns the RPC address for other members, on the host of advertise-addr, or
-// else of gossip.
-func (m *member) advertisedRPC() string {
-	host := hostOf(m.cfg.AdvertiseAddr) // gossip reports an invalid one
-	return net.JoinHostPort(host, strconv.Itoa(cmp.Or(m.cfg.AdvertiseRPCPort, m.cfg.RPCPort)))
-}
-
-// hostOf returns the host in an address, or "" if there is none.
-func hostOf(address string) string {
-	address, _ = config.Address(address, 0)
-	host, _, _ := net.SplitHostPort(address)
-	return host
-}
-
-// exposureWarning describes how commands can be run without a secret or a token, or returns "".
-func (m *member) exposureWarning() string {
-	api := m.apiAddress()
-	switch {
-	case m.cfg.Insecure:
-		return fmt.Sprintf("anyone who reaches %s, or the gossip and RPC ports, may run commands on all members: insecure is set", api)
-	case m.web.tokens > 0 || m.file.get().Scoped:
-		return ""
-	case auth.IsLoopback(m.web.listener.Addr().String()):
-		return fmt.Sprintf("every user of this machine may run commands on all members: %s requires no token", api)
-	}
-	return fmt.Sprintf("anyone who reaches %s may run commands on all members: allow-anonymous is set", api)
 }
 
 // warnPrivateTmp warns if the agent's unit has PrivateTmp: systemd empties that /tmp when the agent

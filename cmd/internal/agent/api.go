@@ -31,10 +31,10 @@ type apiServer struct {
 	tokens   int                             // number of known tokens; 0: none is required
 }
 
-func (m *member) openAPI(ctx context.Context) error { return m.serveAPI(ctx, backend{m}, nil) }
+func (m *clusterMember) openAPI(ctx context.Context) error { return m.serveAPI(ctx, backend{m}, nil) }
 
 // serveAPI opens the API for b. out is the reason why the member is outside its cluster, or nil if it is not.
-func (m *member) serveAPI(ctx context.Context, b httpapi.Backend, out error) error {
+func (m *clusterMember) serveAPI(ctx context.Context, b httpapi.Backend, out error) error {
 	tokens, err := tokensOf(m.cfg)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (m *member) serveAPI(ctx context.Context, b httpapi.Backend, out error) err
 	return nil
 }
 
-func (m *member) apiOptions(tokens []auth.Token, out error) httpapi.Options {
+func (m *clusterMember) apiOptions(tokens []auth.Token, out error) httpapi.Options {
 	var metrics http.Handler
 	if m.cfg.EnablePrometheus {
 		metrics = m.observer.Metrics.Handler()
@@ -146,14 +146,24 @@ func (w *apiServer) close() error {
 	return nil
 }
 
-// apiAddress returns the API's URL, or "" if the member has none.
-func (m *member) apiAddress() string {
-	if m.web == nil {
-		return ""
-	}
+func (m *clusterMember) apiAddress() string {
 	scheme := "http://"
 	if m.web.cert.Load() != nil {
 		scheme = "https://"
 	}
 	return scheme + m.web.listener.Addr().String()
+}
+
+// exposureWarning describes how commands can be run without a secret or a token, or returns "".
+func (m *clusterMember) exposureWarning() string {
+	api := m.apiAddress()
+	switch {
+	case m.cfg.Insecure:
+		return fmt.Sprintf("anyone who reaches %s, or the gossip and RPC ports, may run commands on all members: insecure is set", api)
+	case m.web.tokens > 0 || m.file.get().Scoped:
+		return ""
+	case auth.IsLoopback(m.web.listener.Addr().String()):
+		return fmt.Sprintf("every user of this machine may run commands on all members: %s requires no token", api)
+	}
+	return fmt.Sprintf("anyone who reaches %s may run commands on all members: allow-anonymous is set", api)
 }

@@ -10,27 +10,35 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// archiveRelay holds a member's ends of the relay to the archive.
-type archiveRelay struct {
-	bucket archive.Bucket
-	server *archive.RelayServer // nil unless it is a server
+// Only servers reach the archive. Other members go through a server's relay.
+
+func (m *remoteWorker) openRelay(context.Context) error {
+	m.outputs.bucket = archive.NewRelay(m.relayConfig())
+	return nil
 }
 
-func (m *member) openRelay() {
-	cfg := archive.RelayConfig{Servers: m.peers.liveServers, RoundTripper: m.peers.RoundTripper}
+func (m *clusterMember) openRelay(context.Context) error {
+	cfg := m.relayConfig()
 	if m.cfg.Server {
-		cfg.Self, cfg.Local = m.name, archive.NewRelayServer(m.currentArchive)
+		m.relayServer = archive.NewRelayServer(m.currentArchive)
+		cfg.Self = m.name
+		cfg.Local = m.relayServer
 	}
-	m.outputs.relay = archiveRelay{bucket: archive.NewRelay(cfg), server: cfg.Local}
+	m.outputs.bucket = archive.NewRelay(cfg)
+	return nil
+}
+
+func (m *member) relayConfig() archive.RelayConfig {
+	return archive.RelayConfig{Servers: m.peers.liveServers, RoundTripper: m.peers.RoundTripper}
 }
 
 // serveArchive answers another member's request for [archive.RelayPath], on a server.
-func (m *member) serveArchive(w http.ResponseWriter, r *http.Request, caller offload.Origin) {
-	m.outputs.relay.server.Serve(w, r, caller.Policy())
+func (m *clusterMember) serveArchive(w http.ResponseWriter, r *http.Request, caller offload.Origin) {
+	m.relayServer.Serve(w, r, caller.Policy())
 }
 
 // currentArchive returns the cluster's archive on a server, or nil if there is none.
-func (m *member) currentArchive(ctx context.Context, consistent bool) (archive.Bucket, error) {
+func (m *clusterMember) currentArchive(ctx context.Context, consistent bool) (archive.Bucket, error) {
 	status, err := m.ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: consistent}}})
 	if err != nil {
 		return nil, orrery.Errorf(orrery.Unavailable, "read the setting of the archive: %v", err)
@@ -42,9 +50,9 @@ func (m *member) currentArchive(ctx context.Context, consistent bool) (archive.B
 }
 
 // openArchive returns the archive in which the API reads rows.
-func (m *member) openArchive(at *orrerypb.ArchiveLocation) (archive.Bucket, error) {
+func (m *clusterMember) openArchive(at *orrerypb.ArchiveLocation) (archive.Bucket, error) {
 	if m.cfg.Server {
 		return m.archive.Open(at)
 	}
-	return m.outputs.relay.bucket, nil
+	return m.outputs.bucket, nil
 }

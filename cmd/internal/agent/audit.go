@@ -23,7 +23,7 @@ const (
 )
 
 // withAudit returns a logger that also sends its audit lines to audit-to, if that is set.
-func (m *member) withAudit(log *slog.Logger) *slog.Logger {
+func (m *clusterMember) withAudit(log *slog.Logger) *slog.Logger {
 	address, err := syslog.ParseAddress(m.cfg.AuditTo)
 	if err != nil { // the configuration was checked, so audit-to is empty
 		return log

@@ -19,17 +19,33 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// backend is the member as its API sees it.
-type backend struct{ *member }
+// Every member has the following methods of [httpapi.Backend].
+
+func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	return m.host.AskInTurn(ctx, r, func() { gateway.Sent(ctx) })
+}
+
+func (m *member) Leader() string { return m.leader.get() }
+
+func (m *member) Drain(_ context.Context, yes bool) error {
+	if !yes && m.file.get().Leaves {
+		return orrery.Errorf(orrery.Conflict, "%s gets no new work because it is leaving the cluster: to keep it, run orrery member join there", m.name)
+	}
+	if err := m.setDrain(yes); err != nil {
+		return orrery.Errorf(orrery.Unavailable, "the change could not be saved, and only lasts until %s restarts: %v", m.name, err)
+	}
+	return nil
+}
+
+func (m *member) Spool() output.Spool { return m.executor.Spool() }
+
+// backend is a [clusterMember] as its API sees it.
+type backend struct{ *clusterMember }
 
 var _ httpapi.Backend = backend{}
 
 func (b backend) Self() gateway.Self {
 	return gateway.Self{Name: b.name, Version: b.opts.Version, Server: b.cfg.Server, Serf: b.gossip.Stats(), Tags: b.gossip.Self().Tags, RunAs: b.cfg.RunAs}
-}
-
-func (b backend) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-	return b.host.AskInTurn(ctx, r, func() { gateway.Sent(ctx) })
 }
 
 func (b backend) Members() []api.Member {
@@ -57,8 +73,6 @@ func memberOf(i gossip.Info, own string) api.Member {
 	}
 	return m
 }
-
-func (b backend) Leader() string { return b.leader.get() }
 
 func (b backend) Ready() error {
 	if err := b.rejection(); err != nil {
@@ -114,16 +128,6 @@ func (b backend) Join(context.Context) error {
 func (b backend) Leaves(member string) bool {
 	info, _ := b.gossip.Member(member)
 	return info.Internal[drainTag] == tagLeaving
-}
-
-func (b backend) Drain(_ context.Context, yes bool) error {
-	if !yes && b.file.get().Leaves {
-		return orrery.Errorf(orrery.Conflict, "%s gets no new work because it is leaving the cluster: to keep it, run orrery member join there", b.name)
-	}
-	if err := b.setDrain(yes); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "the change could not be saved, and only lasts until %s restarts: %v", b.name, err)
-	}
-	return nil
 }
 
 func (b backend) Remove(_ context.Context, name string) error { return b.gossip.Remove(name) }
@@ -194,8 +198,6 @@ func (b backend) PlanRestore(ctx context.Context, r io.Reader) (store.Restoratio
 
 var errNoServer = orrery.Errorf(orrery.Unavailable, "this member is not a server")
 
-func (b backend) Spool() output.Spool { return b.executor.Spool() }
-
 func (b backend) Events(index uint64, nth uint32) (events <-chan *orrerypb.Event, all bool, stop func()) {
 	if b.state == nil {
 		return nil, true, func() {}
@@ -206,13 +208,13 @@ func (b backend) Events(index uint64, nth uint32) (events <-chan *orrerypb.Event
 
 func (b backend) RoundTripper(member string) http.RoundTripper {
 	if !b.isInGossip(member) && b.isWorker(member) {
-		return toWorker{b.member, member}
+		return toWorker{b.clusterMember, member}
 	}
 	return b.transport.RoundTripper(member)
 }
 
 // testRun is the member's [httpapi.TestRun].
-func (m *member) testRun(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error) {
+func (m *clusterMember) testRun(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error) {
 	run.Cluster = m.file.get().Cluster
 	return m.executor.TestRun(ctx, run, each)
 }

@@ -15,7 +15,7 @@ import (
 
 // A member that is not a server refuses raft requests, and handles all others.
 func TestBackendWithoutRaft(t *testing.T) {
-	b := backend{&member{}}
+	b := backend{newClusterMember(Options{})}
 	_, peers := b.Peers()
 	for what, err := range map[string]error{
 		"its servers": peers, "to remove one": b.RemovePeer(t.Context(), "s1"), "to hand over": b.TransferLeadership(t.Context()),

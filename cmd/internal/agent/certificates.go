@@ -28,11 +28,8 @@ func (c certificate) String() string {
 }
 
 // certificates returns the certificates in use that come from files.
-func (m *member) certificates() (all []certificate) {
+func (m *clusterMember) certificates() (all []certificate) {
 	cfg := m.current.Load()
-	if cfg.IsRemote() {
-		return nil
-	}
 	if end := m.trust.Expiry(); end.CA {
 		all = append(all, certificate{"tls-ca-file", cfg.TLSCAFile, end.At})
 	} else if !end.At.IsZero() {
@@ -45,7 +42,7 @@ func (m *member) certificates() (all []certificate) {
 }
 
 // expiringCertificates returns the certificates that are due for renewal.
-func (m *member) expiringCertificates() (soon []certificate) {
+func (m *clusterMember) expiringCertificates() (soon []certificate) {
 	for _, c := range m.certificates() {
 		if time.Until(c.expiry) < expiryWarning {
 			soon = append(soon, c)
@@ -54,14 +51,14 @@ func (m *member) expiringCertificates() (soon []certificate) {
 	return soon
 }
 
-func (m *member) warnExpiring() {
+func (m *clusterMember) warnExpiring() {
 	for _, c := range m.expiringCertificates() {
 		m.log.Warn("certificate expires soon or has expired: replace the file and reload the agent", "key", c.key, "file", c.file, "ends", c.expiry.UTC())
 	}
 }
 
 // watchCertificates warns now and then daily, until ctx ends.
-func (m *member) watchCertificates(ctx context.Context) {
+func (m *clusterMember) watchCertificates(ctx context.Context) {
 	if len(m.certificates()) == 0 { // a reload cannot turn TLS on
 		return
 	}
@@ -77,7 +74,7 @@ func (m *member) watchCertificates(ctx context.Context) {
 	}
 }
 
-func (m *member) measureCertificates(set observe.Set) {
+func (m *clusterMember) measureCertificates(set observe.Set) {
 	for _, c := range m.certificates() {
 		set("orrery_certificate_end_timestamp_seconds", "Expiry time of a certificate from a file.", false, float64(c.expiry.Unix()), "key", c.key)
 	}

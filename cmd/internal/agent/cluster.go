@@ -13,7 +13,7 @@ import (
 // syncClusterID records the id of this server's cluster and gossips it. A server whose log was wiped
 // has none. If an earlier release bootstrapped the cluster, the id from its leader counts until the
 // log has an id.
-func (m *member) syncClusterID() {
+func (m *clusterMember) syncClusterID() {
 	was := m.file.get().Cluster
 	id := m.raft.Cluster()
 	if id == "" && m.raft.Bootstrapped() {
@@ -27,12 +27,12 @@ func (m *member) syncClusterID() {
 }
 
 // isRaftServer reports whether a member is in the raft configuration.
-func (m *member) isRaftServer(name string) bool {
+func (m *clusterMember) isRaftServer(name string) bool {
 	return slices.ContainsFunc(m.raft.Peers(), func(p raftlog.Peer) bool { return p.Node == name })
 }
 
 // retired reports whether a member runs as an agent although it is still in the raft configuration.
-func (m *member) retired(info gossip.Info) bool {
+func (m *clusterMember) retired(info gossip.Info) bool {
 	return m.raft != nil && !info.Server && info.Status == actors.MemberAlive && m.isRaftServer(info.Name)
 }
 
@@ -88,7 +88,7 @@ func sameOrigin(before, after string) bool {
 }
 
 // followCluster determines which cluster an agent belongs to.
-func (m *member) followCluster() {
+func (m *clusterMember) followCluster() {
 	own, members := m.file.get().Cluster, m.gossip.Members()
 	if own == "" {
 		leader, _ := m.gossip.Member(m.leader.get())

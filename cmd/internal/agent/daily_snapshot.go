@@ -39,7 +39,7 @@ type dailySnapshots struct {
 }
 
 // archiveSnapshots stores the snapshots that become due while this server leads.
-func (m *member) archiveSnapshots(ctx context.Context) {
+func (m *clusterMember) archiveSnapshots(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -58,7 +58,7 @@ func (m *member) archiveSnapshots(ctx context.Context) {
 }
 
 // archiveSnapshot stores a snapshot if one is due.
-func (m *member) archiveSnapshot(ctx context.Context, now time.Time) error {
+func (m *clusterMember) archiveSnapshot(ctx context.Context, now time.Time) error {
 	status, known := m.read(&orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
 	location, d := status.GetArchive().GetLocation(), &m.snapshots
 	due := archive.Snapshot{At: now, LastExecution: status.GetLastExecution()}
@@ -87,7 +87,7 @@ func standsFor(stored, due archive.Snapshot) bool {
 	return stored.At.Truncate(day).Equal(due.At.Truncate(day)) && store.RestoresBefore(stored.LastExecution) == store.RestoresBefore(due.LastExecution)
 }
 
-func (m *member) putSnapshot(ctx context.Context, bucket archive.Bucket, name string) error {
+func (m *clusterMember) putSnapshot(ctx context.Context, bucket archive.Bucket, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	var snapshot bytes.Buffer // no larger than the state, which is in memory too

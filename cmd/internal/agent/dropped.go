@@ -3,7 +3,7 @@ package agent
 import "time"
 
 // recallDropped gives the state the report of dropped writes that its first snapshot lacks.
-func (m *member) recallDropped() {
+func (m *clusterMember) recallDropped() {
 	dropped, err := m.raft.DroppedBeforeSnapshot()
 	if err != nil {
 		m.log.Warn("cannot check whether an upgrade has dropped writes", "error", err)

@@ -19,7 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// remoteWorkers is what a member of the gossip has for remote workers.
+// remoteWorkers is what a [clusterMember] has for remote workers.
 type remoteWorkers struct {
 	relay      link.Relay
 	hub        *link.Hub      // servers only, as are violations
@@ -27,7 +27,7 @@ type remoteWorkers struct {
 	list       workerList     // other members only
 }
 
-func (m *member) openHub(context.Context) error {
+func (m *clusterMember) openHub(context.Context) error {
 	if m.raft == nil {
 		return nil
 	}
@@ -45,13 +45,13 @@ func (m *member) openHub(context.Context) error {
 }
 
 // isInGossip reports whether a member of the gossip owns a name.
-func (m *member) isInGossip(name string) bool {
+func (m *clusterMember) isInGossip(name string) bool {
 	info, ok := m.gossip.Member(name)
 	return ok && info.Status != actors.MemberLeft
 }
 
 // announceServers names the servers of this one's cluster to its workers.
-func (m *member) announceServers() {
+func (m *clusterMember) announceServers() {
 	cluster, alive := m.file.get().Cluster, map[string]bool{m.name: true}
 	if cluster == "" {
 		return
@@ -65,13 +65,13 @@ func (m *member) announceServers() {
 }
 
 // isOwnLink reports whether a request for [link.Path] is for this member's hub.
-func (m *member) isOwnLink(r *http.Request) bool {
+func (m *clusterMember) isOwnLink(r *http.Request) bool {
 	server := link.ServerOf(r)
 	return m.workers.hub != nil && (server == "" || server == m.name)
 }
 
 // serveLink answers a worker's GET of [link.Path], or passes it on to its server.
-func (m *member) serveLink(w http.ResponseWriter, r *http.Request) {
+func (m *clusterMember) serveLink(w http.ResponseWriter, r *http.Request) {
 	if m.isOwnLink(r) {
 		m.workers.hub.ServeHTTP(w, r)
 		return
@@ -88,7 +88,7 @@ func (m *member) serveLink(w http.ResponseWriter, r *http.Request) {
 }
 
 // bestServer returns the leader if it is alive, or else any server that is, or "".
-func (m *member) bestServer() string {
+func (m *clusterMember) bestServer() string {
 	servers := m.peers.liveServers()
 	if leader := m.leader.get(); slices.Contains(servers, leader) {
 		return leader
@@ -99,7 +99,7 @@ func (m *member) bestServer() string {
 }
 
 // serveWorker handles all HTTP requests of a remote worker.
-func (m *member) serveWorker(w http.ResponseWriter, r *http.Request, from actors.Link) {
+func (m *clusterMember) serveWorker(w http.ResponseWriter, r *http.Request, from actors.Link) {
 	if r.URL.Path != archive.RelayPath {
 		http.NotFound(w, r)
 		return
@@ -121,7 +121,7 @@ const (
 	auditBurst      = 20
 )
 
-func (m *member) violated(worker *orrerypb.WorkerRecord, why string) {
+func (m *clusterMember) violated(worker *orrerypb.WorkerRecord, why string) {
 	m.log.Warn("closed the link of a remote worker that broke the protocol: if it does not run a later release, remove it", "member", worker.GetName(), "why", why)
 	select {
 	case m.workers.violations <- violation{worker, why}:
@@ -130,7 +130,7 @@ func (m *member) violated(worker *orrerypb.WorkerRecord, why string) {
 }
 
 // auditViolations records closed links until ctx ends.
-func (m *member) auditViolations(ctx context.Context) {
+func (m *clusterMember) auditViolations(ctx context.Context) {
 	limit, recorded := rate.NewLimiter(rate.Every(auditEvery), auditBurst), map[uint64]time.Time{}
 	for {
 		select {
@@ -145,7 +145,7 @@ func (m *member) auditViolations(ctx context.Context) {
 	}
 }
 
-func (m *member) auditViolation(ctx context.Context, v violation) bool {
+func (m *clusterMember) auditViolation(ctx context.Context, v violation) bool {
 	note := &orrerypb.Note{Action: store.ActionCloseLink, About: fmt.Sprintf("%s: %.100s", v.worker.GetName(), v.why), Scope: v.worker.GetScope()}
 	_, err := m.ask(ctx, &orrerypb.Request{Author: &orrerypb.Author{Who: m.name, Member: m.name, Admin: true}, Body: &orrerypb.Request_Note{Note: note}})
 	if err != nil && ctx.Err() == nil {

@@ -10,14 +10,12 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // waitIfLeft keeps the agent of a member that has left its cluster running but idle, until its
@@ -72,7 +70,7 @@ func (m *memberFile) join(c config.Config) error {
 
 // awaitJoin serves the API until the member may join, ctx ends, or the configuration changes.
 func awaitJoin(ctx context.Context, o Options, file *memberFile) (next *config.Config, err error) {
-	m := newMember(o)
+	m := newClusterMember(o)
 	m.file, m.name, m.vault = file, file.get().Name, vault.New(nil)
 	if m.key, err = o.Config.Key(); err != nil {
 		return nil, fmt.Errorf("encrypt %w", err)
@@ -128,17 +126,4 @@ func (a leftBackend) Standing() gateway.Standing {
 func (a leftBackend) Join(context.Context) error {
 	wake(a.join)
 	return nil
-}
-
-// refuseStaleRead refuses other members' reads while this server is catching up and would answer
-// from an old or empty state. They then ask another server. The local API checks this itself.
-func (m *member) refuseStaleRead(request *orrerypb.ClientRequest) bool {
-	if m.raft == nil || !actors.IsLocalRead(request.GetRequest()) || m.raft.CaughtUp() {
-		return false
-	}
-	refusal := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: m.name + " has just started and is still catching up with the cluster"}
-	m.transport.Send(actors.Address{Member: request.GetMember(), Actor: cmp.Or(request.GetActor(), actors.GatewayName)}, &orrerypb.ClientReply{
-		Id: request.GetId(), Incarnation: request.GetIncarnation(), Response: &orrerypb.Response{Answer: refusal},
-	})
-	return true
 }

@@ -113,7 +113,7 @@ const bootstrappedTag = "b"
 const removedTag = "out"
 
 // gossipChanged is called by gossip.
-func (m *member) gossipChanged() { wake(m.membersChanged) }
+func (m *clusterMember) gossipChanged() { wake(m.membersChanged) }
 
 // wake signals the waiter without blocking.
 func wake(c chan<- struct{}) {
@@ -124,7 +124,7 @@ func wake(c chan<- struct{}) {
 }
 
 // reconcile passes the servers known to gossip to raft, on every change and once a second.
-func (m *member) reconcile(ctx context.Context) {
+func (m *clusterMember) reconcile(ctx context.Context) {
 	tick := time.Tick(time.Second)
 	removed := false
 	reported := map[string]bool{}
@@ -162,7 +162,7 @@ func (m *member) reconcile(ctx context.Context) {
 	}
 }
 
-func (m *member) servers() []raftlog.Server {
+func (m *clusterMember) servers() []raftlog.Server {
 	var servers []raftlog.Server
 	for _, info := range m.gossip.Members() {
 		if retired := m.retired(info); info.Server || retired {
@@ -184,7 +184,7 @@ func serverOf(info gossip.Info, retired bool) raftlog.Server {
 
 // configure applies this member's settings to the cluster when it becomes the leader, and when
 // its configuration changes.
-func (m *member) configure(ctx context.Context) {
+func (m *clusterMember) configure(ctx context.Context) {
 	const retryDelay = 250 * time.Millisecond
 	var appliedTerm uint64 // term
 	var applied *config.Config
@@ -240,7 +240,7 @@ func applySettings(ctx context.Context, c *config.Config, ask func(context.Conte
 }
 
 // ask sends a request to the Gateway. A refusal is returned as an error.
-func (m *member) ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+func (m *clusterMember) ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	response, err := m.host.Ask(ctx, r)
 	if err != nil {
 		return nil, err

@@ -114,11 +114,8 @@ func (m *member) leave() {
 	m.drain()
 	m.endAttempts()
 	m.awaitOutput(lastOutputTimeout)
-	m.handOver()
-	m.peers.Leave()
-	if m.raft != nil && !m.isOnlyServer() {
-		m.await("removal from raft", handoverTimeout, func() bool { return !m.isVoter() })
-	}
+	m.kind.handOver()
+	m.kind.depart()
 	m.save("after a restart this member will leave again", func(n *memberState) {
 		*n = memberState{Name: n.Name, Cluster: n.Cluster, Admission: n.Admission, Left: time.Now().UTC().Truncate(time.Second)}
 	})

@@ -8,7 +8,7 @@ import (
 )
 
 // prepareLogin gives the API its identity provider, if one is configured. That needs no connection.
-func (m *member) prepareLogin(next config.Config) (func(), error) {
+func (m *clusterMember) prepareLogin(next config.Config) (func(), error) {
 	provider, err := next.Login()
 	if err != nil {
 		return nil, fmt.Errorf("oidc-ca-file: %w", err)

@@ -28,23 +28,32 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Every key that is documented as reloadable has a handler.
+// Every key that is documented as reloadable has a handler, on each kind of member that uses it.
 func TestSettingsAreTheReloadableKeys(t *testing.T) {
-	var keys []string
-	for _, s := range settings {
-		keys = append(keys, s.keys...)
-	}
-	slices.Sort(keys)
-	if reloadable := slices.Sorted(slices.Values(config.Reloadable())); !slices.Equal(keys, reloadable) {
-		t.Errorf("%q are seen to, and %q are reloadable", keys, reloadable)
+	remote := Options{Config: config.Config{Connect: "https://orrery.example"}}
+	for _, m := range []*member{newClusterMember(Options{}).member, newRemoteWorker(remote).member} {
+		var keys, reloadable []string
+		for _, s := range m.kind.settings() {
+			keys = append(keys, s.keys...)
+		}
+		for _, key := range config.Reloadable() {
+			if m.cfg.Uses(key) {
+				reloadable = append(reloadable, key)
+			}
+		}
+		slices.Sort(keys)
+		slices.Sort(reloadable)
+		if !slices.Equal(keys, reloadable) {
+			t.Errorf("%T handles %q, but %q are reloadable", m.kind, keys, reloadable)
+		}
 	}
 }
 
 // full returns a member whose configuration sets everything.
-func full(t *testing.T) *member {
+func full(t *testing.T) *clusterMember {
 	rpcPort, _ := strconv.Atoi(networktest.Port(t))
 	some := []string{"127.0.0.1:1"}
-	return newMember(Options{Version: "test", Log: slog.New(slog.DiscardHandler), Network: network.System(), Config: config.Config{
+	return newClusterMember(Options{Version: "test", Log: slog.New(slog.DiscardHandler), Network: network.System(), Config: config.Config{
 		Server: true, NodeName: "n1", Datacenter: "dc1", Region: "eu", DataDir: t.TempDir(), Tags: map[string]string{"role": "web"},
 		BindAddr: networktest.Address(t), AdvertiseAddr: "127.0.0.1", RPCPort: rpcPort, HTTPAddr: "127.0.0.1:0", Profile: "local",
 		BootstrapExpect: 1, Join: some, RetryJoin: some, RetryMax: 1, RetryInterval: time.Second, RaftMultiplier: 1, SerfReconnectTimeout: time.Hour,
@@ -126,6 +135,34 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 	}
 }
 
+// A part that one kind of member lacks belongs into the type of the other.
+func TestAnOpenMemberHasNoNilPart(t *testing.T) {
+	t.Parallel()
+	server := full(t)
+	remote := newRemoteWorker(Options{Log: server.log, Network: network.System(), Config: config.Config{
+		Connect: "http://" + networktest.Address(t), ConnectToken: "token",
+		NodeName: "w1", DataDir: t.TempDir(), Recording: 1 << 20,
+	}})
+	for _, m := range []*member{server.member, remote.member} {
+		if err := m.kind.open(t.Context()); err != nil {
+			t.Errorf("%T: %v", m.kind, err)
+		}
+		for _, v := range []reflect.Value{reflect.ValueOf(m).Elem(), reflect.ValueOf(m.kind).Elem()} {
+			for i := range v.NumField() {
+				switch field := v.Field(i); field.Kind() {
+				case reflect.Pointer, reflect.Interface, reflect.Chan, reflect.Func:
+					if field.IsNil() {
+						t.Errorf("%T: %s is nil", m.kind, v.Type().Field(i).Name)
+					}
+				}
+			}
+		}
+		if err := m.close(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 // unset returns the exported fields with zero values in a struct and its nested structs.
 func unset(v reflect.Value) (names []string) {
 	for i := range v.NumField() {
@@ -147,7 +184,7 @@ func TestMemberName(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ given, was, want string }{{"", "", host}, {"a", "", "a"}, {"", "b", "b"}, {"b", "b", "b"}, {"a", "b", ""}} {
-		m := newMember(Options{Log: slog.New(slog.DiscardHandler), Config: config.Config{NodeName: c.given}})
+		m := newClusterMember(Options{Log: slog.New(slog.DiscardHandler), Config: config.Config{NodeName: c.given}})
 		m.file = &memberFile{state: memberState{Name: c.was}}
 		if err := m.openName(t.Context()); (err != nil) != (c.want == "") || err == nil && (m.name != c.want || m.file.get().Name != c.want) {
 			t.Errorf("%+v: it is %q, and will be %q; %v", c, m.name, m.file.get().Name, err)
@@ -161,7 +198,7 @@ func TestDevServerSecret(t *testing.T) {
 	for want, cfg := range map[string]config.Config{
 		"its own": {Dev: true}, "that": {Dev: true, Encrypt: secret}, "none": {Dev: true, Insecure: true},
 	} {
-		m := newMember(Options{Config: cfg})
+		m := newClusterMember(Options{Config: cfg})
 		m.name = "n1"
 		if err := m.openTrust(t.Context()); err != nil {
 			t.Fatal(err)
@@ -196,7 +233,7 @@ func TestAgentExitsWithItsAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Close()
-	m := newMember(Options{})
+	m := newClusterMember(Options{})
 	(&apiServer{server: &http.Server{}, listener: l}).start(m.fail)
 	if err := <-m.failures; !strings.Contains(err.Error(), "serve the API: ") {
 		t.Error(err)

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"context"
 	"net/http"
 	"strings"
 
@@ -15,10 +14,10 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 )
 
-// mesh implements [peers] for a member that has the cluster's secret, with gossip and the transport.
+// mesh implements [peers] for a [clusterMember], with gossip and the transport.
 type mesh struct {
 	*gossip.Gossip
-	m *member
+	m *clusterMember
 }
 
 func (p mesh) Send(to actors.Address, msg proto.Message) {
@@ -45,7 +44,7 @@ func (p mesh) tags() map[string]string { return p.Self().Tags }
 func (p mesh) setDrainTag(value string) { p.SetInternal(drainTag, value) }
 
 // serveMember handles an HTTP request of another member.
-func (m *member) serveMember(w http.ResponseWriter, r *http.Request) {
+func (m *clusterMember) serveMember(w http.ResponseWriter, r *http.Request) {
 	switch path, isServer := r.URL.Path, m.raft != nil; {
 	case path == link.Path && m.isOwnLink(r):
 		m.workers.hub.ServeHTTP(w, r)
@@ -63,31 +62,4 @@ func (m *member) serveMember(w http.ResponseWriter, r *http.Request) {
 	default:
 		m.api.Members().ServeHTTP(w, r)
 	}
-}
-
-func (p mesh) start(ctx context.Context) {
-	m := p.m
-	m.transport.Start()
-	if m.raft != nil {
-		m.raft.Start()
-	}
-	m.gossip.Start()
-	m.web.start(m.fail)
-	m.loops.Go(func() { m.reconcile(ctx) })
-	m.loops.Go(func() { exitIfSuperseded(ctx, m.rejection, m.fail) })
-	m.loops.Go(func() { warnNoLeader(ctx, &m.leader, m.noLeaderReason, m.log) })
-	if m.raft != nil {
-		m.loops.Go(func() { m.configure(ctx) })
-		m.loops.Go(func() { m.archiveSnapshots(ctx) })
-		m.loops.Go(func() { m.auditViolations(ctx) })
-	}
-	if m.file.get().FirstRelease {
-		m.loops.Go(func() { m.awaitUpgrade(ctx) })
-	}
-	m.log.Info("agent started", "member", m.name, "incarnation", m.incarnation, "server", m.cfg.Server, "version", m.opts.Version,
-		"gossip", m.gossip.Self().Address, "rpc", m.gossip.Self().RPC, "api", m.apiAddress())
-	if warning := m.exposureWarning(); warning != "" {
-		m.log.Warn(warning)
-	}
-	m.loops.Go(func() { m.watchCertificates(ctx) })
 }

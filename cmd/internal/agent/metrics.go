@@ -8,22 +8,25 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// measure adds metrics of the member's parts.
-func (m *member) measure() {
+// measure opens the telemetry, and adds the metrics that every member has. state is nil on members without one.
+func (m *member) measure(state telemetry.State) {
 	metrics := m.observer.Metrics
 	metrics.Gauge("orrery_attempts_running", "Attempts that run on this member.", func() float64 { return float64(m.executor.Count()) })
 	metrics.Gauge("orrery_leader", "1 while this member leads.", func() float64 { return observe.Flag(m.leader.get() == m.name) })
 	metrics.Collect(m.measureDisk)
 	metrics.Collect(m.outputs.measure)
-	m.openTelemetry()
-	if m.gossip == nil {
-		return
-	}
+	m.openTelemetry(state)
+}
+
+// measureCluster adds the metrics of gossip and the transport and, on a server, those of raft and the state.
+func (m *clusterMember) measureCluster() {
+	metrics := m.observer.Metrics
 	metrics.Collect(m.measureMembers)
 	metrics.Collect(m.measureTransport)
 	metrics.Collect(m.measureCertificates)
@@ -42,7 +45,7 @@ func (m *member) measure() {
 
 const memberFailedHelp = "1 while gossip considers a member failed, or a remote worker has no link to this server."
 
-func (m *member) measureMembers(set observe.Set) {
+func (m *clusterMember) measureMembers(set observe.Set) {
 	names := map[actors.MemberStatus]string{actors.MemberAlive: "alive", actors.MemberFailed: "failed", actors.MemberLeft: "left"}
 	count := map[actors.MemberStatus]int{}
 	for _, info := range m.gossip.Members() {
@@ -56,7 +59,7 @@ func (m *member) measureMembers(set observe.Set) {
 	}
 }
 
-func (m *member) measureTransport(set observe.Set) {
+func (m *clusterMember) measureTransport(set observe.Set) {
 	s := m.transport.Stats()
 	set("orrery_frames_sent_total", "Frames sent to other members.", true, float64(s.Sent))
 	set("orrery_frames_received_total", "Frames received from other members.", true, float64(s.Received))
@@ -69,7 +72,7 @@ func (m *member) measureTransport(set observe.Set) {
 	}
 }
 
-func (m *member) measureWorkers(set observe.Set) {
+func (m *clusterMember) measureWorkers(set observe.Set) {
 	workers, s := m.workers.hub.Workers(), m.workers.hub.Stats()
 	for _, w := range workers {
 		if name := w.Record.GetName(); !m.isInGossip(name) {
@@ -98,10 +101,10 @@ func (m *member) measureDisk(set observe.Set) {
 		set("orrery_disk_free_bytes", "Free space for this member on the disk of data-dir.", false, float64(free))
 		set("orrery_disk_size_bytes", "Size of the disk of data-dir.", false, float64(size))
 	}
-	set("orrery_disk_unwritable", "1 while this member cannot write to its data-dir.", false, observe.Flag(m.unwritable() != nil))
+	set("orrery_disk_unwritable", "1 while this member cannot write to its data-dir.", false, observe.Flag(m.kind.unwritable() != nil))
 }
 
-func (m *member) measureRaft(set observe.Set) {
+func (m *clusterMember) measureRaft(set observe.Set) {
 	for name, text := range m.raft.Stats() {
 		if n, err := strconv.ParseFloat(text, 64); err == nil {
 			set("orrery_raft_"+strings.ReplaceAll(name, "-", "_"), "Statistic of the Raft library.", false, n)
@@ -110,7 +113,7 @@ func (m *member) measureRaft(set observe.Set) {
 }
 
 // measureState adds metrics of the whole cluster from the local state.
-func (m *member) measureState(set observe.Set) {
+func (m *clusterMember) measureState(set observe.Set) {
 	open, known := m.read(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{
 		ListExecutions: &orrerypb.ListExecutionsRequest{Open: true, Limit: 1},
 	}})
@@ -133,7 +136,7 @@ func (m *member) measureState(set observe.Set) {
 
 // read queries the local state for metrics. known is false while the server catches up: old
 // values would look like falling counters.
-func (m *member) read(r *orrerypb.Request) (response *orrerypb.Response, known bool) {
+func (m *clusterMember) read(r *orrerypb.Request) (response *orrerypb.Response, known bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second) // half of a scrape's timeout
 	defer cancel()
 	response, err := m.ask(ctx, r)
@@ -144,7 +147,7 @@ func (m *member) read(r *orrerypb.Request) (response *orrerypb.Response, known b
 const jobsPerPage = 1000
 
 // jobStates implements [observe.Jobs].
-func (m *member) jobStates(limit int) (states []*orrerypb.JobState, total int, known bool) {
+func (m *clusterMember) jobStates(limit int) (states []*orrerypb.JobState, total int, known bool) {
 	for last := ""; ; last = states[len(states)-1].GetName() {
 		page, known := m.read(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{
 			Brief: true, After: last, Limit: uint64(min(jobsPerPage, limit-len(states))),

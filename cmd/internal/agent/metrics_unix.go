@@ -3,13 +3,10 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
 )
 
 // probeInterval is how often a member tests whether it can write.
@@ -20,10 +17,7 @@ func (m *member) watchDisk(ctx context.Context) {
 	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
 	for {
-		if m.raft != nil {
-			m.raft.CheckFiles()
-		}
-		m.disk.record(cmp.Or(m.dir.Intact(), disk.Writable(m.cfg.DataDir), m.logUnwritable()), m.log)
+		m.disk.record(m.kind.probeDisk(), m.log)
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

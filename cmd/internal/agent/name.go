@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,38 +16,60 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
 )
 
-// openName determines the member's name. It belongs to the data, not to the host: a server's
-// vote and its running attempts are tied to it. So a recreated container with another host name
-// keeps its name.
-func (m *member) openName(context.Context) error {
-	given, was := m.cfg.NodeName, m.file.get()
-	host, err := os.Hostname()
-	if given == "" && was.Name == "" && err != nil {
-		return fmt.Errorf("node-name: missing, and the host name is not available: %w", err)
+// A member's name belongs to its data, not to its host: a server's vote and its running attempts are tied to it. So a
+// recreated container with another host name keeps its name.
+
+func (m *clusterMember) openName(context.Context) error {
+	given, stored := m.cfg.NodeName, m.file.get().Name
+	host, err := m.hostName()
+	if err != nil {
+		return err
 	}
-	if was.Name == "" && m.cfg.Server && !m.cfg.Dev {
-		if was.Name, err = m.nameInLog(given, host); err != nil {
+	if stored == "" && m.cfg.Server && !m.cfg.Dev {
+		stored, err = m.nameInLog(given, host)
+		if err != nil {
 			return err
 		}
 	}
-	switch renamed := given != "" && was.Name != "" && given != was.Name; {
-	case renamed && m.cfg.IsRemote() && was.Cluster == "": // the first name may have been taken
-		m.name = given
-	case renamed && m.cfg.IsRemote():
-		return fmt.Errorf("node-name %q: %s has the data of member %q: expected that name, or none, or an empty data-dir", given, m.cfg.DataDir, was.Name)
-	case renamed:
+	if isRenamed(given, stored) {
 		return fmt.Errorf("node-name %q: %s has the data of member %q: expected that name, or none, or another data-dir. "+
 			"To rename a member, run orrery member leave, start it under the new name, then run orrery member join",
+			given, m.cfg.DataDir, stored)
+	}
+	return m.chooseName(stored, host)
+}
+
+// openName accepts a new name until the worker is admitted, since its first name may have been taken.
+func (m *remoteWorker) openName(context.Context) error {
+	given, was := m.cfg.NodeName, m.file.get()
+	host, err := m.hostName()
+	if err != nil {
+		return err
+	}
+	if isRenamed(given, was.Name) && was.Cluster != "" {
+		return fmt.Errorf("node-name %q: %s has the data of member %q: expected that name, or none, or an empty data-dir",
 			given, m.cfg.DataDir, was.Name)
-	case given != "":
-		m.name = given
-	case was.Name != "":
-		m.name = was.Name
-		if host != "" && host != m.name {
-			m.log.Info("this member keeps the name stored in its data directory", "member", m.name, "host", host, "data_dir", m.cfg.DataDir)
-		}
-	default:
-		m.name = host
+	}
+	return m.chooseName(was.Name, host)
+}
+
+func isRenamed(given, stored string) bool { return given != "" && stored != "" && given != stored }
+
+// hostName returns the name of the machine. If that is not available, it fails only if the member has no other name.
+func (m *member) hostName() (string, error) {
+	host, err := os.Hostname()
+	if err != nil && m.cfg.NodeName == "" && m.file.get().Name == "" {
+		return "", fmt.Errorf("node-name: missing, and the host name is not available: %w", err)
+	}
+	return host, nil
+}
+
+// chooseName sets and saves the member's name: the configured one, or else the stored one, or else that of the host.
+func (m *member) chooseName(stored, host string) error {
+	m.name = cmp.Or(m.cfg.NodeName, stored, host)
+	if m.cfg.NodeName == "" && host != "" && host != m.name {
+		m.log.Info("this member keeps the name stored in its data directory",
+			"member", m.name, "host", host, "data_dir", m.cfg.DataDir)
 	}
 	if err := orrery.CheckMemberName(m.name); err != nil {
 		return fmt.Errorf("node-name %q: %w", m.name, err)
@@ -57,7 +80,7 @@ func (m *member) openName(context.Context) error {
 
 // nameInLog returns the name of the server that owns a log written by a release that did not
 // store names, or "" if it is unknown.
-func (m *member) nameInLog(given, host string) (string, error) {
+func (m *clusterMember) nameInLog(given, host string) (string, error) {
 	servers, err := raftlog.ServersIn(filepath.Join(m.cfg.DataDir, "raft"))
 	if err != nil || len(servers) == 0 || slices.Contains(servers, given) || given == "" && slices.Contains(servers, host) {
 		return "", err
@@ -71,7 +94,7 @@ func (m *member) nameInLog(given, host string) (string, error) {
 }
 
 // rejection returns an error while another member has the same name, or the leader refuses this one.
-func (m *member) rejection() error {
+func (m *clusterMember) rejection() error {
 	if err := m.gossip.NameConflict(); err != nil {
 		return err
 	}

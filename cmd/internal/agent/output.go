@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -18,7 +19,7 @@ import (
 
 // outputs sends the output of this member's attempts to the archive, and reads that of any member from there.
 type outputs struct {
-	relay  archiveRelay
+	bucket archive.Bucket // the archive, through a relay
 	sender *offload.Sender
 	reader *offload.Reader
 
@@ -34,9 +35,8 @@ func (m *member) openOutputs(context.Context) (err error) {
 			return err
 		}
 	}
-	m.openRelay()
 	m.outputs.sender, err = offload.NewSender(offload.SenderConfig{
-		Member: m.name, Dir: notes, Spool: m.executor.Spool(), Archive: m.outputs.relay.bucket, Every: m.cfg.SpoolSendEvery, Log: m.logger("archive"),
+		Member: m.name, Dir: notes, Spool: m.executor.Spool(), Archive: m.outputs.bucket, Every: m.cfg.SpoolSendEvery, Log: m.logger("archive"),
 	})
 	if err != nil { // jobs do not depend on the archive
 		m.log.Warn("cannot read which output was not sent before the restart: it will not reach the archive", "error", err)
@@ -47,7 +47,7 @@ func (m *member) openOutputs(context.Context) (err error) {
 			m.outputs.observe(actors.ProcessEnded{Fence: orrery.Fence(p.Run.GetAttempt().GetFence()), Result: *p.Ended})
 		}
 	}
-	m.outputs.reader = offload.NewReader(filepath.Join(m.cfg.DataDir, "archived"), m.outputs.relay.bucket)
+	m.outputs.reader = offload.NewReader(filepath.Join(m.cfg.DataDir, "archived"), m.outputs.bucket)
 	return nil
 }
 

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"context"
 	"net/http"
 
 	"google.golang.org/protobuf/proto"
@@ -9,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// peers is how a member reaches the others, and what it announces to them. Members of the gossip use the [mesh], and
-// remote workers an [uplink]. No method blocks.
+// peers is how a member reaches the others, and what it announces to them. A [clusterMember] uses the [mesh], and a
+// [remoteWorker] an [uplink]. No method blocks.
 type peers interface {
 	actors.Membership
 
@@ -23,7 +22,4 @@ type peers interface {
 	CheckExecutors([]string) error
 	SetExecutors([]string)
 	setDrainTag(value string)
-
-	// start connects, once the actors run. Its loops end with ctx.
-	start(ctx context.Context)
 }

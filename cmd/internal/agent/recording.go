@@ -54,20 +54,20 @@ func (m *member) openRecording(cfg *host.Config) {
 
 var errNoRecording = orrery.Errorf(orrery.NotFound, "recording is disabled on this member by recording: 0")
 
-func (b backend) Recording() (api.Recording, error) {
-	if b.recording == nil {
-		return api.Recording{Member: b.name}, nil
+func (m *member) Recording() (api.Recording, error) {
+	if m.recording == nil {
+		return api.Recording{Member: m.name}, nil
 	}
-	a := b.recording.About()
-	return api.Recording{Member: b.name, Since: a.Since, Bytes: a.Bytes, Limit: a.Limit}, nil
+	a := m.recording.About()
+	return api.Recording{Member: m.name, Since: a.Since, Bytes: a.Bytes, Limit: a.Limit}, nil
 }
 
-func (b backend) SaveRecording(ctx context.Context, w io.Writer, masked bool) error {
-	if b.recording == nil {
+func (m *member) SaveRecording(ctx context.Context, w io.Writer, masked bool) error {
+	if m.recording == nil {
 		return errNoRecording
 	}
-	if err := b.recorder.Flush(); err != nil {
+	if err := m.recorder.Flush(); err != nil {
 		return orrery.Errorf(orrery.Unavailable, "recording has stopped: %v", err)
 	}
-	return b.recording.Save(ctx, w, masked)
+	return m.recording.Save(ctx, w, masked)
 }

@@ -20,8 +20,8 @@ import (
 // A member is recorded unless that is disabled, and the error of a bug names the recording.
 func TestRecording(t *testing.T) {
 	dir := t.TempDir()
-	opens := func(dir string, limit int64) (*member, host.Config) {
-		m := newMember(Options{Version: "test", Log: slog.New(slog.DiscardHandler), Config: config.Config{DataDir: dir, Recording: limit}})
+	opens := func(dir string, limit int64) (*clusterMember, host.Config) {
+		m := newClusterMember(Options{Version: "test", Log: slog.New(slog.DiscardHandler), Config: config.Config{DataDir: dir, Recording: limit}})
 		m.name, m.incarnation = "n1", 7
 		cfg := host.Config{Self: m.name, Incarnation: m.incarnation, Emit: func(string, any) {}, Failed: m.fail}
 		m.openRecording(&cfg)

@@ -21,29 +21,61 @@ type setting struct {
 	keys []string
 
 	// prepare validates next without changing anything: apply does that, and cannot fail.
-	prepare func(m *member, next config.Config) (apply func(), err error)
+	prepare func(next config.Config) (apply func(), err error)
 }
 
-// settings lists all keys that can change at run time, each once, in the order to apply them.
-var settings = []setting{
-	{[]string{"log-level"}, (*member).prepareLevel},
-	{[]string{
-		"webhook-endpoint", "webhook-payload", "webhook-headers", "webhook-only-on-failure",
-		"pre-webhook-endpoint", "pre-webhook-payload", "pre-webhook-headers",
-		"notify", "notify-when", "cronitor-endpoint", "external-url", "cluster-name",
-		"mail-host", "mail-port", "mail-username", "mail-password", "mail-from", "mail-payload", "mail-subject-prefix", "mail-require-tls", "mail-only-on-failure",
-	}, (*member).prepareHooks},
-	{[]string{"statsd-addr", "dog-statsd-addr", "dog-statsd-tags", "otel-endpoint"}, (*member).prepareTelemetry},
-	{[]string{"tags"}, (*member).prepareTags},
-	{[]string{"tls-ca-file", "tls-cert-file", "tls-key-file"}, (*member).prepareTrust},
-	{[]string{"tls-http-cert-file", "tls-http-key-file"}, (*member).prepareCertificate},
-	{[]string{"plugin-dir"}, (*member).preparePlugins},
-	{[]string{"http-hosts"}, (*member).prepareHosts},
-	{[]string{"trusted-proxies"}, (*member).prepareProxies},
-	{[]string{"oidc-client-secret"}, (*member).prepareLogin},
-	{[]string{"ui"}, (*member).prepareUI},
-	{[]string{"api-token", "api-token-file"}, (*member).prepareTokens},
+var telemetryKeys = []string{"statsd-addr", "dog-statsd-addr", "dog-statsd-tags", "otel-endpoint"}
+
+var hookKeys = []string{
+	"webhook-endpoint", "webhook-payload", "webhook-headers", "webhook-only-on-failure",
+	"pre-webhook-endpoint", "pre-webhook-payload", "pre-webhook-headers",
+	"notify", "notify-when", "cronitor-endpoint", "external-url", "cluster-name",
+	"mail-host", "mail-port", "mail-username", "mail-password", "mail-from", "mail-payload", "mail-subject-prefix",
+	"mail-require-tls", "mail-only-on-failure",
 }
+
+// settings lists all keys that can change at run time, each once.
+func (m *clusterMember) settings() []setting {
+	return []setting{
+		{[]string{"log-level"}, m.prepareLevel},
+		{hookKeys, m.prepareHooks},
+		{telemetryKeys, m.prepareTelemetry},
+		{[]string{"tags"}, m.prepareTags},
+		{[]string{"tls-ca-file", "tls-cert-file", "tls-key-file"}, m.prepareTrust},
+		{[]string{"tls-http-cert-file", "tls-http-key-file"}, m.prepareCertificate},
+		{[]string{"plugin-dir"}, m.preparePlugins},
+		{[]string{"http-hosts"}, m.prepareHosts},
+		{[]string{"trusted-proxies"}, m.prepareProxies},
+		{[]string{"oidc-client-secret"}, m.prepareLogin},
+		{[]string{"ui"}, m.prepareUI},
+		{[]string{"api-token", "api-token-file"}, m.prepareTokens},
+	}
+}
+
+// settings lists those of the keys that a remote worker uses.
+func (m *remoteWorker) settings() []setting {
+	return []setting{
+		{[]string{"log-level"}, m.prepareLevel},
+		{telemetryKeys, m.prepareTelemetry},
+		{[]string{"tags"}, m.prepareTags},
+		{[]string{"plugin-dir"}, m.preparePlugins},
+	}
+}
+
+// checkConfig uses the address on which the API actually listens.
+func (m *clusterMember) checkConfig(next config.Config) error {
+	next.HTTPAddr = m.web.listener.Addr().String()
+	return next.Check()
+}
+
+func (m *remoteWorker) checkConfig(next config.Config) error { return next.Check() }
+
+func (m *clusterMember) afterReload() {
+	wake(m.leaderChanged) // the leader also configures the cluster
+	m.warnExpiring()
+}
+
+func (m *remoteWorker) afterReload() {}
 
 // reload applies the changes that are possible at run time, and names those that need a
 // restart. If the resulting configuration has any error, nothing changes.
@@ -64,9 +96,8 @@ func (m *member) reload(cfg config.Config) {
 		}
 	}
 	m.hashes = now
-	wake(m.leaderChanged) // the leader also configures the cluster
 	m.log.Info("configuration reloaded", "changed", applied, "need_restart", needRestart)
-	m.warnExpiring()
+	m.kind.afterReload()
 	m.opts.reloaded(applied, needRestart, nil)
 }
 
@@ -78,20 +109,13 @@ func (o *Options) reloaded(changed, needRestart []string, err error) {
 
 // applyConfig applies a configuration, or returns an error without changing anything.
 func (m *member) applyConfig(next config.Config) error {
-	actual := next
-	if m.web != nil {
-		actual.HTTPAddr = m.web.listener.Addr().String()
-	}
-	if err := actual.Check(); err != nil {
+	if err := m.kind.checkConfig(next); err != nil {
 		return fmt.Errorf("without the changes that need a restart: %w", err)
 	}
 	var all []func()
 	var errs []error
-	for _, s := range settings {
-		if !slices.ContainsFunc(s.keys, next.Uses) {
-			continue
-		}
-		apply, err := s.prepare(m, next)
+	for _, s := range m.kind.settings() {
+		apply, err := s.prepare(next)
 		all, errs = append(all, apply), append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -113,7 +137,7 @@ func (m *member) prepareLevel(next config.Config) (func(), error) {
 	}, err
 }
 
-func (m *member) prepareHooks(next config.Config) (func(), error) {
+func (m *clusterMember) prepareHooks(next config.Config) (func(), error) {
 	hooks, err := next.Hooks()
 	return func() {
 		if m.notifier != nil {
@@ -133,7 +157,7 @@ func (m *member) prepareTags(next config.Config) (func(), error) {
 // prepareTrust makes members reconnect if this one's certificates have changed. Otherwise a
 // certificate that others reject would only be noticed when a connection breaks, perhaps at
 // night.
-func (m *member) prepareTrust(next config.Config) (func(), error) {
+func (m *clusterMember) prepareTrust(next config.Config) (func(), error) {
 	to, err := m.trustOf(next)
 	return func() {
 		if m.trust.Replace(to) {
@@ -142,27 +166,27 @@ func (m *member) prepareTrust(next config.Config) (func(), error) {
 	}, err
 }
 
-func (m *member) prepareCertificate(next config.Config) (func(), error) {
+func (m *clusterMember) prepareCertificate(next config.Config) (func(), error) {
 	cert, err := certificateOf(next)
 	return func() { m.web.cert.Store(cert) }, err
 }
 
-func (m *member) prepareHosts(next config.Config) (func(), error) {
+func (m *clusterMember) prepareHosts(next config.Config) (func(), error) {
 	return func() { m.api.Auth.SetHosts(hostsOf(next)) }, nil
 }
 
-func (m *member) prepareProxies(next config.Config) (func(), error) {
+func (m *clusterMember) prepareProxies(next config.Config) (func(), error) {
 	proxies, err := next.Proxies()
 	return func() { m.api.Auth.SetTrustedProxies(proxies) }, err
 }
 
-func (m *member) prepareUI(next config.Config) (func(), error) {
+func (m *clusterMember) prepareUI(next config.Config) (func(), error) {
 	return func() { m.api.SetPages(next.UI) }, nil
 }
 
 // prepareTokens refuses to remove the last token, even on loopback: a proxy may expose the API
 // because it was protected.
-func (m *member) prepareTokens(next config.Config) (func(), error) {
+func (m *clusterMember) prepareTokens(next config.Config) (func(), error) {
 	tokens, err := tokensOf(next)
 	if err == nil && len(tokens) == 0 && m.web.tokens > 0 && !next.AllowAnonymous {
 		err = fmt.Errorf("api-token: without a token, anyone who reaches %s could run commands: expected one, or a restart of the agent if that is intended", m.apiAddress())

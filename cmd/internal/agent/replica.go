@@ -26,7 +26,7 @@ const stallTimeout = time.Minute
 
 // replica implements [actors.Replica], and keeps the results of the Comparer for status and metrics.
 type replica struct {
-	m    *member
+	m    *clusterMember
 	kept keptStates
 
 	ctx      context.Context // ends with close
@@ -43,7 +43,7 @@ type replica struct {
 }
 
 // openReplica must follow the opening of the log.
-func (m *member) openReplica() {
+func (m *clusterMember) openReplica() {
 	r := &replica{m: m, kept: keptStates{filepath.Join(m.cfg.DataDir, keptFolder)}}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.files = r.kept.list()

@@ -35,7 +35,7 @@ type Simulation interface {
 }
 
 // openState opens the state with the version and broken rules of a simulation.
-func (m *member) openState() (*store.State, error) {
+func (m *clusterMember) openState() (*store.State, error) {
 	s := m.opts.Simulation
 	if s == nil {
 		return store.Open()
@@ -52,7 +52,7 @@ func (m *member) openState() (*store.State, error) {
 	return state, nil
 }
 
-func (m *member) snapshotEvery() uint64 {
+func (m *clusterMember) snapshotEvery() uint64 {
 	if m.opts.Simulation == nil {
 		return 0
 	}
@@ -60,7 +60,7 @@ func (m *member) snapshotEvery() uint64 {
 }
 
 // raftWatch returns the observer of raft, or nil.
-func (m *member) raftWatch() raftlog.Watch {
+func (m *clusterMember) raftWatch() raftlog.Watch {
 	if m.opts.Simulation == nil {
 		return nil
 	}
@@ -69,7 +69,7 @@ func (m *member) raftWatch() raftlog.Watch {
 
 // knownServers returns the servers known to gossip. Before the bootstrap, a simulation may hide some,
 // so that servers see different sets.
-func (m *member) knownServers() []raftlog.Server {
+func (m *clusterMember) knownServers() []raftlog.Server {
 	servers := m.servers()
 	if s := m.opts.Simulation; s != nil && !m.raft.Bootstrapped() {
 		servers = slices.DeleteFunc(servers, func(other raftlog.Server) bool { return other.Name != m.name && s.Chance("gossip-late/"+other.Name) })

@@ -1,16 +1,11 @@
 package agent
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
 // clusterView is what a member without a leader knows about the servers.
@@ -28,7 +23,7 @@ type clusterView struct {
 }
 
 // noLeaderReason explains why this member knows no leader.
-func (m *member) noLeaderReason() string {
+func (m *clusterMember) noLeaderReason() string {
 	if err := m.rejection(); err != nil {
 		return err.Error()
 	}
@@ -148,55 +143,4 @@ func joinNames(list []string) string {
 		list = append(slices.Clone(list[:maxNames]), fmt.Sprintf("%d more", more))
 	}
 	return strings.Join(list, ", ")
-}
-
-// diskHealth tracks whether this member can write to its data-dir.
-type diskHealth struct {
-	mu  sync.Mutex
-	err error // nil: it can
-}
-
-// record stores the result of a probe, and logs changes.
-func (r *diskHealth) record(err error, log *slog.Logger) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	switch {
-	case err != nil && r.err == nil:
-		log.Error("this member cannot write to its disk: job output is lost, and a server stops voting when its raft log cannot grow", "error", err)
-	case err == nil && r.err != nil:
-		log.Info("this member can write again")
-	}
-	r.err = withoutPath(err)
-}
-
-func (r *diskHealth) get() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.err
-}
-
-// logUnwritable returns why this server cannot write its raft log, or nil. The log is preallocated:
-// it fails later than other files on a full disk, and needs more free space to recover.
-func (m *member) logUnwritable() error {
-	if m.raft == nil {
-		return nil
-	}
-	return m.raft.Unwritable()
-}
-
-// unwritable returns why this member cannot write to its disk, or nil.
-func (m *member) unwritable() error {
-	if err := m.logUnwritable(); err != nil {
-		return fmt.Errorf("%w%s", withoutPath(err), gateway.OutOfMajorityPhrase)
-	}
-	return m.disk.get()
-}
-
-// withoutPath removes the file name from an error, as health checks need no token.
-func withoutPath(err error) error {
-	if pathErr := new(fs.PathError); errors.As(err, &pathErr) {
-		pathPhrase := pathErr.Error() // package fs writes it, and the errors around it, raft's too, have copied it
-		return errors.New(strings.Replace(err.Error(), pathPhrase, pathErr.Err.Error(), 1))
-	}
-	return err
 }

@@ -18,13 +18,19 @@ func telemetryOf(c config.Config) telemetry.Options {
 	return telemetry.Options{Statsd: c.StatsdAddr, DogStatsd: c.DogStatsdAddr, DogStatsdTags: c.DogStatsdTags, OTel: c.OTelEndpoint}
 }
 
-func (m *member) openTelemetry() {
-	cfg := telemetry.Config{Member: m.name, Version: m.opts.Version, Metrics: m.observer.Metrics, Log: m.logger("telemetry")}
-	if m.raft != nil {
-		cfg.State = executions{m}
-	}
-	m.telemetry = telemetry.New(cfg)
+func (m *member) openTelemetry(state telemetry.State) {
+	m.telemetry = telemetry.New(telemetry.Config{
+		Member: m.name, Version: m.opts.Version, Metrics: m.observer.Metrics, State: state, Log: m.logger("telemetry"),
+	})
 	m.observer.Metrics.Collect(func(set observe.Set) { m.telemetry.Measure(set) })
+}
+
+// telemetryState returns the state of a server, or nil on a worker.
+func (m *clusterMember) telemetryState() telemetry.State {
+	if m.raft == nil {
+		return nil
+	}
+	return executions{m}
 }
 
 // traced adds the cluster and the trace context to an attempt that is sent to another member.
@@ -61,7 +67,7 @@ func (t tracingSupervisor) Start(p actors.StartProcess) {
 const maxOpenExecutions = 100_000
 
 // executions gives telemetry access to the state.
-type executions struct{ *member }
+type executions struct{ *clusterMember }
 
 var _ telemetry.State = executions{}
 

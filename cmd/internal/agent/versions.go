@@ -103,7 +103,7 @@ type oneSupervisor struct {
 }
 
 // separateSupervisors gives new attempts a supervisor of this release, and logs the reason.
-func (m *member) separateSupervisors(ctx context.Context, why string) error {
+func (m *clusterMember) separateSupervisors(ctx context.Context, why string) error {
 	m.one.mu.Lock()
 	defer m.one.mu.Unlock()
 	if !m.one.active {
@@ -118,7 +118,7 @@ func (m *member) separateSupervisors(ctx context.Context, why string) error {
 }
 
 // awaitUpgrade separates the supervisors once the cluster can no longer be downgraded.
-func (m *member) awaitUpgrade(ctx context.Context) {
+func (m *clusterMember) awaitUpgrade(ctx context.Context) {
 	tick := time.Tick(time.Second)
 	for {
 		asking, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -139,7 +139,7 @@ func (m *member) awaitUpgrade(ctx context.Context) {
 // sharingSupervisor separates the supervisors before an attempt that the first release cannot run.
 type sharingSupervisor struct {
 	actors.Supervisor
-	m *member
+	m *clusterMember
 }
 
 // separateTimeout bounds the Executor's single wait for a supervisor to start, which takes milliseconds.

@@ -26,7 +26,7 @@ import (
 const workersPath = "/remote-workers"
 
 // remoteMembers returns the remote workers in no order. The result must not be modified.
-func (m *member) remoteMembers() (members []api.Member) {
+func (m *clusterMember) remoteMembers() (members []api.Member) {
 	if m.workers.hub == nil {
 		return m.workers.list.get(m.fetchWorkers)
 	}
@@ -37,7 +37,7 @@ func (m *member) remoteMembers() (members []api.Member) {
 }
 
 // isWorker reports whether a remote worker has a name. Status asks that of each, so a server first tries its links.
-func (m *member) isWorker(name string) bool {
+func (m *clusterMember) isWorker(name string) bool {
 	return m.linkTo(name) != nil || slices.ContainsFunc(m.remoteMembers(), func(w api.Member) bool { return w.Name == name })
 }
 
@@ -109,7 +109,7 @@ func (l *workerList) get(fetch func() ([]api.Member, error)) []api.Member {
 	return l.members
 }
 
-func (m *member) fetchWorkers() (members []api.Member, err error) {
+func (m *clusterMember) fetchWorkers() (members []api.Member, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), listTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://member"+workersPath, nil)
@@ -126,7 +126,7 @@ func (m *member) fetchWorkers() (members []api.Member, err error) {
 }
 
 // askServer sends a request to the best server.
-func (m *member) askServer(r *http.Request) (*http.Response, error) {
+func (m *clusterMember) askServer(r *http.Request) (*http.Response, error) {
 	server := m.bestServer()
 	if server == "" {
 		return nil, errors.New("no server is alive")
@@ -135,7 +135,7 @@ func (m *member) askServer(r *http.Request) (*http.Response, error) {
 }
 
 // linkTo returns this server's link to a worker, or nil if it has none.
-func (m *member) linkTo(name string) http.RoundTripper {
+func (m *clusterMember) linkTo(name string) http.RoundTripper {
 	if m.workers.hub == nil {
 		return nil
 	}
@@ -147,7 +147,7 @@ func (m *member) linkTo(name string) http.RoundTripper {
 
 // toWorker sends requests to a remote worker: over this server's link, or else over that of another.
 type toWorker struct {
-	m    *member
+	m    *clusterMember
 	name string
 }
 
@@ -170,7 +170,7 @@ func (t toWorker) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // serveWorkers answers another member's request for workersPath, or below it.
-func (m *member) serveWorkers(w http.ResponseWriter, r *http.Request) {
+func (m *clusterMember) serveWorkers(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == workersPath {
 		_ = json.NewEncoder(w).Encode(m.remoteMembers()) // fails only if the other member disconnected
 		return

@@ -1,0 +1,115 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
+	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+func (m *clusterMember) openServer(context.Context) (err error) {
+	if !m.cfg.Server {
+		return nil
+	}
+	if m.state, err = m.openState(); err != nil {
+		return err
+	}
+	m.onClose(m.state.Close)
+	if m.raft, err = raftlog.Open(m.raftConfig()); err != nil {
+		return err
+	}
+	m.onClose(m.raft.Close)
+	m.recallDropped()
+	m.openReplica()
+	hooks, err := m.cfg.Hooks()
+	if err != nil {
+		return err
+	}
+	m.notifier = notify.New(m.notifyConfig(hooks))
+	m.onClose(func() error { m.notifier.Close(); return nil })
+	m.archive = archive.NewPort(m.opts.Network, func(w actors.ArchiveWritten) {
+		m.host.Post(actors.ArchiverName, w)
+		if w.Err == "" {
+			wake(m.snapshots.wake)
+		}
+	})
+	m.onClose(m.archive.Close)
+	return nil
+}
+
+func (m *clusterMember) raftConfig() raftlog.Config {
+	dir := filepath.Join(m.cfg.DataDir, "raft")
+	if m.cfg.Dev {
+		dir = "" // nothing is kept on disk
+	}
+	return raftlog.Config{
+		Self: m.name, Address: m.gossip.Self().RPC, Dir: dir, Stream: m.transport.Raft(), Named: true,
+		Expect: m.cfg.BootstrapExpect, Multiplier: m.cfg.RaftMultiplier, DeadAfter: raftlog.DefaultDeadAfter, Cluster: m.file.get().Cluster,
+		Deliver: m.committed, Failed: m.fail, Watch: m.raftWatch(), SnapshotEvery: m.snapshotEvery(), Log: m.logger("raft"),
+	}
+}
+
+func (m *clusterMember) notifyConfig(hooks notify.Hooks) notify.Config {
+	return notify.Config{
+		OpenSecret: m.vault.Open,
+		Self:       m.name, Network: m.opts.Network, Hooks: hooks, Log: m.logger("notify"), Ask: m.host.Ask,
+		Deliver: func(msg any) { m.host.Post(actors.NotifierName, msg) },
+		Cluster: func() string { return m.file.get().Cluster },
+		Leads:   func() bool { return m.leader.get() == m.name },
+	}
+}
+
+// committed handles a message from the log.
+func (m *clusterMember) committed(to string, msg any) {
+	if changed, ok := msg.(store.LeaderChanged); ok {
+		m.onLeader(changed.Term, changed.Leader)
+		wake(m.leaderChanged)
+		wake(m.membersChanged) // the leader names the cluster
+	}
+	if entry, ok := msg.(store.Committed); ok && m.opts.Simulation != nil {
+		m.opts.Simulation.Committed(entry)
+	}
+	m.host.Post(to, msg)
+}
+
+// handoverTimeout is how long a stopping leader waits for a new one.
+const handoverTimeout = 2 * time.Second
+
+func (m *clusterMember) handOver() {
+	if m.raft == nil || m.isOnlyServer() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), handoverTimeout)
+	defer cancel()
+	if err := m.raft.Leave(ctx); err != nil {
+		m.log.Warn("cannot transfer leadership", "error", err)
+	}
+}
+
+// isOnlyServer reports whether this is the only raft server.
+func (m *clusterMember) isOnlyServer() bool { return len(m.raft.Servers()) < 2 }
+
+// isVoter reports whether this server is in the raft configuration.
+func (m *clusterMember) isVoter() bool { return slices.Contains(m.raft.Servers(), m.name) }
+
+// refuseStaleRead refuses other members' reads while this server is catching up and would answer
+// from an old or empty state. They then ask another server. The local API checks this itself.
+func (m *clusterMember) refuseStaleRead(request *orrerypb.ClientRequest) bool {
+	if m.raft == nil || !actors.IsLocalRead(request.GetRequest()) || m.raft.CaughtUp() {
+		return false
+	}
+	refusal := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: m.name + " has just started and is still catching up with the cluster"}
+	m.transport.Send(actors.Address{Member: request.GetMember(), Actor: cmp.Or(request.GetActor(), actors.GatewayName)}, &orrerypb.ClientReply{
+		Id: request.GetId(), Incarnation: request.GetIncarnation(), Response: &orrerypb.Response{Answer: refusal},
+	})
+	return true
+}
