@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // archiving is a script that also plays the Archiver.
@@ -223,7 +224,7 @@ func TestTheArchiveGetsNoSecretsAndNoJobWithoutHistory(t *testing.T) {
 	s.apply(&orrerypb.Command{Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: "a", Values: given}}}}})
 	s.do(t, "work 2 ok")
 	rows := s.list(nil, &orrerypb.ListArchiveRowsRequest{}).ArchiveRows
-	if describeRows(rows) != "a 2 succeeded" || strings.Contains(encode(rows[0]), "ciphertext") {
+	if describeRows(rows) != "a 2 succeeded" || strings.Contains(records.Encode(rows[0]), "ciphertext") {
 		t.Fatalf("the rows are %v", rows)
 	}
 	if values := rows[0].GetExecution().Values; len(values) != 2 || values[0].Value != "42" || values[1].Name != "pin" {

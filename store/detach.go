@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // detach ends the dependencies of other scopes' jobs on a job. It is the one command that changes jobs of a scope in which
@@ -54,7 +55,7 @@ func (c *transaction) dropParent(j *job, parent string) {
 	was := j.def.Record.Job
 	optional := j.def.Job.Join == orrery.JoinAny && len(was.Needs) > 1 && !slices.Contains(namesOfNeeds(was.WaitFor), parent)
 	if !optional {
-		for _, id := range allIDs(c.t, lanePrefix(j.Uid, laneAwaiting)) {
+		for _, id := range records.AllIDs(c.t, records.Queued.Of(j.Uid, laneAwaiting)) {
 			if x := c.execution(id); x != nil && !x.closed() {
 				c.skip(x, orrery.ReasonDisabled, 0)
 			}

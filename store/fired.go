@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // A due time that has fired never fires again, whatever clocks do. After the cluster's time steps
@@ -118,7 +119,7 @@ func (c *transaction) knowFired(j *job) {
 	}
 	first := min(j.def.Record.CreatedNs, j.LastDecidedNs) // only a single due time can be before its job
 	fired := firedSpans{newSpan(first, j.LastDecidedNs, everyTime)}
-	for _, id := range allIDs(c.t, skipPrefix(j.Uid)) {
+	for _, id := range records.AllIDs(c.t, records.Skips.Of(j.Uid)) {
 		if x := c.execution(id); hasDueTime(x) && !x.Early && !hasStarted(x.ExecutionRecord) {
 			fired = fired.without(c.at, x.DueNs, max(x.DueNs, x.SkippedToNs))
 		}

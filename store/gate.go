@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // Every execution passes the conditions of package gate in one order. Where it stands is in its record, and [gate.WaitOf]
@@ -94,7 +95,7 @@ func (c *transaction) shedChained(j *job, x *execution) bool {
 	if h == nil {
 		return false
 	}
-	held := slices.DeleteFunc(allIDs(c.t, lanePrefix(j.Uid, laneHeld)), func(id uint64) bool { return sourceOf(c.execution(id).ExecutionRecord) != gate.Chain })
+	held := slices.DeleteFunc(records.AllIDs(c.t, records.Queued.Of(j.Uid, laneHeld)), func(id uint64) bool { return sourceOf(c.execution(id).ExecutionRecord) != gate.Chain })
 	switch orrery.Missed(h.Missed) {
 	case orrery.MissedSkip:
 		c.skipPaused(x, h)

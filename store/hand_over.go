@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // The jobs after an execution get more of it than its record shows: a longer end of its output, and its secret results,
@@ -48,7 +49,7 @@ func (s *State) handOverTo(children []*job, x *execution) (h *orrerypb.HandOver)
 // current dependents count.
 func (s *State) chainNeeds(t *tx, x *orrerypb.ExecutionRecord, def *Definition) orrery.Features {
 	needs := wire.ParentFeatures(x, &def.Job) | featuresOf(x.HandOver, def)
-	if !x.Ready || !s.has(feature.HandOver) || s.kv.Count(edgeSpace) == 0 {
+	if !x.Ready || !s.has(feature.HandOver) || s.kv.Count(records.Edges.Prefix) == 0 {
 		return needs
 	}
 	for _, uid := range dependentIDs(t, x.JobName) {
@@ -81,7 +82,7 @@ func featuresOf(h *orrerypb.HandOver, def *Definition) (needs orrery.Features) {
 
 // nextNeeds is chainNeeds for the next execution of a job.
 func (s *State) nextNeeds(t *tx, j *orrerypb.JobState) orrery.Features {
-	if s.kv.Count(edgeSpace) == 0 {
+	if s.kv.Count(records.Edges.Prefix) == 0 {
 		return 0
 	}
 	return s.chainNeeds(t, &orrerypb.ExecutionRecord{JobName: j.Name, Scope: j.Scope, Ready: true}, s.definition(t, j.Uid, j.Version))

@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // Index keys and counters are derived from single records. Every change compares the values
@@ -20,41 +21,41 @@ type indexKey struct{ key, value string }
 // executions need none.
 func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 	if x.Outcome != uint32(orrery.OutcomeNone) {
-		return []indexKey{{key: historyPrefix(x) + number(x.Id)}, {key: closedKey(x.ClosedNs, x.Id)}}
+		return []indexKey{{key: historyOf(x).Key(x.Uid, x.Id)}, {key: records.Closed.Key(x.ClosedNs, x.Id)}}
 	}
 	keys := make([]indexKey, 0, 4)
-	keys = append(keys, indexKey{key: openKey(x.Uid, x.JobVersion, x.Id)})
+	keys = append(keys, indexKey{key: records.Open.Key(x.Uid, x.JobVersion, x.Id)})
 	switch {
 	case isExpected(x):
-		keys = append(keys, indexKey{key: expectedPrefix(x.Uid) + number(x.Id)})
+		keys = append(keys, indexKey{key: records.Expected.Key(x.Uid, x.Id)})
 	case awaitsJobs(x):
-		keys = append(keys, indexKey{key: awaitPrefix(x.Uid, x.Date) + number(x.Id)})
+		keys = append(keys, indexKey{key: records.Queued.KeyOnDate(x.Uid, laneAwaiting, x.Date, x.Id)})
 	case waitsInLane(x):
-		keys = append(keys, indexKey{key: queueKey(x.Uid, laneOf(x), x.Id)})
+		keys = append(keys, indexKey{key: records.Queued.Key(x.Uid, laneOf(x), x.Id)})
 	case !hasSlots(x) && UsesResources(x, def):
-		keys = append(keys, indexKey{key: inLineSpace + number(x.Id)})
+		keys = append(keys, indexKey{key: records.InLine.Key(x.Id)})
 	case !hasSlots(x):
-		keys = append(keys, indexKey{key: readyKey(TurnOf(x.Rank, orrery.ExecutionID(x.Id)))})
+		keys = append(keys, indexKey{key: records.Ready.Key(uint64(TurnOf(x.Rank, orrery.ExecutionID(x.Id))))})
 	case isRunning(x), x.Progress.GetDue() > 0:
-		keys = append(keys, indexKey{key: assignedKey(x.Id)})
+		keys = append(keys, indexKey{key: records.Assigned.Key(x.Id)})
 		if hasOrphan(x) {
-			keys = append(keys, indexKey{key: orphanSpace + number(x.Id)})
+			keys = append(keys, indexKey{key: records.Orphans.Key(x.Id)})
 		}
 	}
 	return appendTimers(appendUses(keys, x, def), x, def)
 }
 
-// historyPrefix returns the part of its job's history that a closed execution is in.
-func historyPrefix(x *orrerypb.ExecutionRecord) string {
+// historyOf returns the part of its job's history that a closed execution is in.
+func historyOf(x *orrerypb.ExecutionRecord) records.ByOwner {
 	switch {
 	case x.Aside && x.Skips > 0:
-		return asideSkipPrefix(x.Uid)
+		return records.SkipsAside
 	case x.Aside:
-		return asideRunPrefix(x.Uid)
+		return records.RunsAside
 	case x.Skips > 0:
-		return skipPrefix(x.Uid)
+		return records.Skips
 	}
-	return pastPrefix(x.Uid)
+	return records.Runs
 }
 
 // appendTimers adds the timers of an open execution.
@@ -120,8 +121,8 @@ func timerIndexKey(x *orrerypb.ExecutionRecord, kind TimerKind, set setAt, span 
 // since other leaders wait at most that long.
 func timerOf(id uint64, kind TimerKind, slot, n uint32, set setAt, span int64) indexKey {
 	return indexKey{
-		key:   timerKey(after(set.stamp, span), id, kind, slot),
-		value: number(uint64(set.stamp)) + number(uint64(span)) + number(uint64(n)) + number(set.term),
+		key:   records.Timers.Key(after(set.stamp, span), id, uint64(kind), uint64(slot)),
+		value: records.Number(uint64(set.stamp)) + records.Number(uint64(span)) + records.Number(uint64(n)) + records.Number(set.term),
 	}
 }
 
@@ -248,16 +249,17 @@ func enabled(j *orrerypb.JobState) bool { return !j.Disabled && !j.Deleted && !j
 
 // parseTimer is the inverse of timerOf.
 func parseTimer(key, value string) Timer {
-	ids := key[len(timerSpace)+17:] // 16 digits and a slash each
+	at, id, kind, slot := records.Timers.Split(key)
+	part := func(i int) uint64 { return records.ParseNumber(value[i*records.Digits:][:records.Digits]) }
 	return Timer{
-		At:        wire.Time(timeOf(timerSpace, key)),
-		Set:       wire.Time(int64(parseNumber(value[:16]))),
-		For:       time.Duration(parseNumber(value[16:32])),
-		Kind:      TimerKind(parseNumber(ids[17:33])),
-		Execution: orrery.ExecutionID(parseNumber(ids[:16])),
-		Slot:      int(lastNumber(key)),
-		N:         int(parseNumber(value[32:48])),
-		Term:      parseNumber(value[48:]),
+		At:        wire.Time(at),
+		Set:       wire.Time(int64(part(0))),
+		For:       time.Duration(part(1)),
+		Kind:      TimerKind(kind),
+		Execution: orrery.ExecutionID(id),
+		Slot:      int(slot),
+		N:         int(part(2)),
+		Term:      part(3),
 	}
 }
 
@@ -284,3 +286,12 @@ const defaultRank = 128
 
 // rankOf converts a job's priority to a rank from 28 to 228.
 func rankOf(priority int) uint32 { return uint32(defaultRank - priority) }
+
+// A job's waiting executions are in lanes.
+const (
+	laneCurrent  = "c" // due times, requests and parents
+	laneSerial   = "s" // catch-ups and repairs, which run one at a time whatever the overlap policy
+	laneBackfill = "b" // served after both
+	laneAwaiting = "w" // those that wait for other jobs; they enter one of the others when released
+	laneHeld     = "h" // those of a job that is paused or disabled; likewise
+)

@@ -6,6 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // A version of a job that a release before 1.0.0 wrote is shown and run with [orrery.Job.Legacy]. Its record
@@ -70,7 +71,7 @@ func (s *State) hasOlderAuthor(t *tx, record *orrerypb.JobRecord) bool {
 // hasOlderAudit reports whether the oldest change in the audit log was made with a release before 1.0.0. Nothing
 // else shows that a state at version 6 was upgraded.
 func hasOlderAudit(t *tx) bool {
-	row := load[orrerypb.AuditRecord](t, firstKey(t, auditSpace))
+	row := records.Load[orrerypb.AuditRecord](t, records.FirstKey(t, records.Audit.Prefix))
 	return row != nil && row.Author.GetWay() == ""
 }
 

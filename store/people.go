@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
 )
 
 // A person is the provider's iss and sub, in Author.person. Names change, and are for display. The author of a login
@@ -21,7 +22,7 @@ import (
 // aliasesKept is how many later names of its author a token or login remembers.
 const aliasesKept = 8
 
-var authorPerson = fieldOf((*orrerypb.Author)(nil), "person")
+var authorPerson = peek.FieldOf((*orrerypb.Author)(nil), "person")
 
 // personOf separates the address from the groups. A verified address is a person's name, and follows the groups.
 func personOf(name string, groups []string) orrery.Person {
@@ -91,13 +92,13 @@ func (c *transaction) personOfAuthor() string {
 
 // isOwnLogin reports whether a stored record is a login of the person who is logging in under a name.
 func (c *transaction) isOwnLogin(record, name string) bool {
-	if peekBytes(record, tokenScope) != "" {
+	if peek.Bytes(record, tokenScope) != "" {
 		return false
 	}
-	if person := peekBytes(peekBytes(record, tokenAuthor), authorPerson); person != "" && c.Has(feature.People) {
+	if person := peek.Bytes(peek.Bytes(record, tokenAuthor), authorPerson); person != "" && c.Has(feature.People) {
 		return person == c.author.GetPerson()
 	}
-	return peekBytes(record, tokenName) == name
+	return peek.Bytes(record, tokenName) == name
 }
 
 // followLogin brings a person's records up to date with a new login: what the provider says now counts for all.
@@ -107,7 +108,7 @@ func (c *transaction) followLogin(login *orrerypb.TokenRecord) {
 		return
 	}
 	for _, token := range findTokens(c.t, func(record string) bool {
-		return peekBytes(peekBytes(record, tokenAuthor), authorPerson) == person || c.isOwnLogin(record, login.Name)
+		return peek.Bytes(peek.Bytes(record, tokenAuthor), authorPerson) == person || c.isOwnLogin(record, login.Name)
 	}) {
 		if !slices.Contains(authorNames(token), orrery.FoldGroup(login.Name)) {
 			token.Aliases = append(token.Aliases[max(0, len(token.Aliases)+1-aliasesKept):], login.Name)

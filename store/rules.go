@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // A definition keeps the meaning that it had when it was written. From version 8 on, its record has the number of those
@@ -88,7 +89,7 @@ func (c *transaction) migrateRules(former uint32) {
 			if p := record.Named.Pause; !feature.Has(former, feature.Holds) && p != nil && len(p.Members) == 0 && p.Holds == 0 {
 				p.Holds = uint32(orrery.HoldsDue)
 			}
-			c.t.Put(namedKey(ref, v.Version), encode(record))
+			c.t.Put(records.Named.Key(ref, v.Version), records.Encode(record))
 			migrated = true
 		}
 	}

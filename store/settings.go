@@ -4,6 +4,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // There are two independent pauses. Pausing the schedule stops the firing of due times. Pausing
@@ -172,7 +173,7 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 			*ns = min(*ns+by, now)
 		}
 	}
-	for _, id := range allIDs(c.t, openSpace) {
+	for _, id := range records.AllIDs(c.t, records.Open.Prefix) {
 		x := c.execution(id)
 		move(&x.CreatedNs)
 		move(&x.ReleasedNs)

@@ -8,19 +8,20 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // stateOfRecords returns a state of today's version with some audit rows and many other records.
-func stateOfRecords(t *testing.T, records uint64) *State {
+func stateOfRecords(t *testing.T, count uint64) *State {
 	s := newState(t)
 	s.meta.Version = Version
 	s.kv.Update(func(t *tx) {
-		t.Put(metaKey, encode(s.meta))
-		for i := range records {
-			t.Put(dueKey(int64(i), i), "")
+		t.Put(records.Meta.Key(), records.Encode(s.meta))
+		for i := range count {
+			t.Put(records.Due.Key(int64(i), i), "")
 		}
 		for i := range uint64(10) {
-			t.Put(auditKey(1, i), encode(&orrerypb.AuditRecord{Id: i, AtNs: 1}))
+			t.Put(records.Audit.Key(1, i), records.Encode(&orrerypb.AuditRecord{Id: i, AtNs: 1}))
 		}
 	})
 	return s
@@ -39,9 +40,9 @@ func versionForOldClient(t *testing.T, snapshot []byte) uint32 {
 		chunk, err := r.DecodeChunk(snapshotfile.Plain, body)
 		must(err)
 		for i, key := range chunk.Keys {
-			if string(key) == metaKey {
+			if string(key) == records.Meta.Key() {
 				var meta orrerypb.StateMeta
-				decode(string(chunk.Values[i]), &meta)
+				records.Decode(string(chunk.Values[i]), &meta)
 				return meta.Version
 			}
 		}
@@ -50,10 +51,10 @@ func versionForOldClient(t *testing.T, snapshot []byte) uint32 {
 
 func TestTheFormForOldClientsRestoresWhole(t *testing.T) {
 	for _, c := range []struct {
-		records uint64
-		piece   int
+		count uint64
+		piece int
 	}{{10, 1}, {10, pieceWritten}, {packedFrom, pieceWritten}} {
-		s := stateOfRecords(t, c.records)
+		s := stateOfRecords(t, c.count)
 		var old bytes.Buffer
 		if err := snapshotfile.ForOldClients(&old, bytes.NewReader(written(s, c.piece))); err != nil {
 			t.Fatal(err)

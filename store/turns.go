@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // The slots of a job with each, parallel or stop_after take turns. The state decides whose turn it is, and the leader places
@@ -86,7 +87,7 @@ func (c *transaction) lineUp(x *execution, members []string) {
 		x.Progress.Parallel++
 	}
 	for _, carried := range x.Carried {
-		x.Progress.ResultBytes += uint64(len(encode(carried)))
+		x.Progress.ResultBytes += uint64(len(records.Encode(carried)))
 	}
 	c.setApart(x, slots)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // Version is the newest version of Apply that this build offers. Every change to the effect of
@@ -52,12 +53,12 @@ func OpenAs(version uint32) (*State, error) {
 	if !feature.Has(version, feature.Basics) || version > Version {
 		return nil, orrery.Invalidf("open the state: version %d of apply, want %d to %d", version, feature.Basics.Version(), Version)
 	}
-	records, err := openKV()
+	content, err := records.NewMap()
 	if err != nil {
 		return nil, err
 	}
 	s := &State{offers: version}
-	s.adopt(records, 0, 0)
+	s.adopt(content, 0, 0)
 	return s, nil
 }
 

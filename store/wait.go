@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // Each execution runs for a date, which the leader computes and a chain inherits. A job remembers
@@ -105,7 +106,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 		return
 	}
 	for _, uid := range waiters {
-		c.reviewWaits(uid, awaitPrefix(uid, x.Date))
+		c.reviewWaits(uid, records.Queued.OfDate(uid, laneAwaiting, x.Date))
 	}
 }
 
@@ -118,7 +119,7 @@ func (c *transaction) reviewWaitersOf(j *job, date int32) {
 	for _, uid := range c.descendants(j, edgeNeeds) {
 		if awaited := c.job(uid); awaited != nil {
 			for _, waiter := range linkedIDs(c.t, awaited.Name, edgeWaits) {
-				c.reviewWaits(waiter, ifElse(date == 0, lanePrefix(waiter, laneAwaiting), awaitPrefix(waiter, date)))
+				c.reviewWaits(waiter, ifElse(date == 0, records.Queued.Of(waiter, laneAwaiting), records.Queued.OfDate(waiter, laneAwaiting, date)))
 			}
 		}
 	}
@@ -138,7 +139,7 @@ func (c *transaction) admitting(j *job) (done func()) {
 // reviewWaitsAfterEdit examines the executions whose wait an edit of a job may end.
 func (c *transaction) reviewWaitsAfterEdit(j *job) {
 	if j.Awaiting > 0 {
-		c.reviewWaits(j.Uid, lanePrefix(j.Uid, laneAwaiting))
+		c.reviewWaits(j.Uid, records.Queued.Of(j.Uid, laneAwaiting))
 	}
 	c.reviewWaitersOf(j, 0)
 }
@@ -221,7 +222,7 @@ func (c *transaction) await(j *job, x *execution) bool {
 		return false
 	}
 	if x.Backfill == 0 {
-		for _, id := range allIDs(c.t, awaitPrefix(j.Uid, x.Date)) {
+		for _, id := range records.AllIDs(c.t, records.Queued.OfDate(j.Uid, laneAwaiting, x.Date)) {
 			if other := c.execution(id); other.Backfill == 0 {
 				c.skip(other, orrery.ReasonReplaced, x.Id)
 			}
@@ -236,7 +237,7 @@ func (c *transaction) await(j *job, x *execution) bool {
 // reviewWaits examines a job's waiting executions under a key prefix, and releases those whose
 // wait_for is now satisfied.
 func (c *transaction) reviewWaits(uid uint64, prefix string) {
-	ids := allIDs(c.t, prefix)
+	ids := records.AllIDs(c.t, prefix)
 	if c.Has(feature.Holds) {
 		slices.Sort(ids) // by age, not by date
 	}

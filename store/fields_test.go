@@ -8,6 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // A later version may add fields of any type; they are stepped over.
@@ -32,14 +34,14 @@ func TestPeekAgreesWithDecode(t *testing.T) {
 			x.Slots = append(x.Slots, &orrerypb.SlotRecord{N: n, Attempts: []*orrerypb.AttemptRecord{attempt}})
 		}
 		x.ProtoReflect().SetUnknown(laterFields)
-		record := encode(x)
+		record := records.Encode(x)
 		for name, check := range map[string]struct{ got, want int64 }{
-			"due":     {int64(peekNumber(record, executionDue)), x.DueNs},
-			"created": {int64(peekNumber(record, executionCreated)), x.CreatedNs},
-			"outcome": {int64(peekNumber(record, executionOutcome)), int64(x.Outcome)},
-			"started": {int64(peekNumber(record, executionStarted)), x.StartedNs},
-			"closed":  {int64(peekNumber(record, executionClosed)), x.ClosedNs},
-			"n":       {int64(peekMax(record, executionSlots, slotN)), int64(most)},
+			"due":     {int64(peek.Number(record, executionDue)), x.DueNs},
+			"created": {int64(peek.Number(record, executionCreated)), x.CreatedNs},
+			"outcome": {int64(peek.Number(record, executionOutcome)), int64(x.Outcome)},
+			"started": {int64(peek.Number(record, executionStarted)), x.StartedNs},
+			"closed":  {int64(peek.Number(record, executionClosed)), x.ClosedNs},
+			"n":       {int64(peek.Max(record, executionSlots, slotN)), int64(most)},
 		} {
 			if check.got != check.want {
 				t.Fatalf("peek sees %s %d; decoding sees %d", name, check.got, check.want)
@@ -53,35 +55,18 @@ func TestPeekSeesTextsAndMaps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		metadata := rapid.MapOf(text, text).Draw(t, "metadata")
 		job := &orrerypb.Job{DisplayName: text.Draw(t, "display name"), Schedule: text.Draw(t, "schedule"), Metadata: metadata}
-		record := encode(&orrerypb.JobRecord{Uid: 1, Job: job})
-		inner := peekBytes(record, recordJob)
-		if got := peekBytes(inner, jobDisplayName); got != job.DisplayName {
+		record := records.Encode(&orrerypb.JobRecord{Uid: 1, Job: job})
+		inner := peek.Bytes(record, recordJob)
+		if got := peek.Bytes(inner, jobDisplayName); got != job.DisplayName {
 			t.Fatalf("display name %q; want %q", got, job.DisplayName)
 		}
-		if got := peekBytes(inner, jobSchedule); got != job.Schedule {
+		if got := peek.Bytes(inner, jobSchedule); got != job.Schedule {
 			t.Fatalf("schedule %q; want %q", got, job.Schedule)
 		}
 		key := text.Draw(t, "key")
-		got, ok := peekEntry(inner, jobMetadata, key)
+		got, ok := peek.Entry(inner, jobMetadata, key)
 		if want, wantOK := metadata[key]; got != want || ok != wantOK {
 			t.Fatalf("metadata[%q] = %q, %v; want %q, %v", key, got, ok, want, wantOK)
 		}
 	})
-}
-
-func TestPeekPanicsOnMalformedRecord(t *testing.T) {
-	for name, record := range map[string]string{
-		"a group":                "\x0b\x0c",
-		"the end inside a tag":   "\x80",
-		"the end inside a value": "\x08\xff",
-	} {
-		t.Run(name, func(t *testing.T) {
-			defer func() {
-				if text, _ := recover().(string); !strings.HasPrefix(text, "store: ") {
-					t.Errorf("panic %q; want one that begins with the package's name", text)
-				}
-			}()
-			peekNumber(record, 1)
-		})
-	}
 }
